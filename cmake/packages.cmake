@@ -14,8 +14,9 @@ pkg_check_modules(ZSTD REQUIRED IMPORTED_TARGET libzstd)
 pkg_check_modules(LZ4 REQUIRED IMPORTED_TARGET liblz4)
 pkg_check_modules(SQLITE REQUIRED IMPORTED_TARGET sqlite3)
 pkg_check_modules(EXPAT REQUIRED IMPORTED_TARGET expat)
+pkg_check_modules(UTF8PROC REQUIRED IMPORTED_TARGET libutf8proc)
 if(EDGELOG_AGENT_ONLY)  # cmake/portable.cmake sets it. The other programs keep their targets, but cannot be built.
-  foreach(name ISAL RDKAFKA CURL PQ MARIADB UTF8PROC)
+  foreach(name ISAL RDKAFKA CURL PQ MARIADB)
     add_library(PkgConfig::${name} INTERFACE IMPORTED)
   endforeach()
 else()
@@ -26,7 +27,6 @@ else()
   pkg_check_modules(MARIADB REQUIRED IMPORTED_TARGET libmariadb)
   # Only its headers: connect/adapters/mysql/library.h says why the library is loaded on demand.
   set_property(TARGET PkgConfig::MARIADB PROPERTY INTERFACE_LINK_LIBRARIES ${CMAKE_DL_LIBS})
-  pkg_check_modules(UTF8PROC REQUIRED IMPORTED_TARGET libutf8proc)
   find_library(RE2_LIBRARY re2 REQUIRED NO_CACHE)  # On Debian 13, pkg-config takes half a minute to follow it through Abseil.
 endif()
 find_library(SNAPPY_LIBRARY snappy REQUIRED NO_CACHE)

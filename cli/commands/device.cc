@@ -101,6 +101,7 @@ Status device_list(Call& call) {
 Status device_set(Call& call) {
   if (call.has("file") != call.words.empty()) return Error{Code::invalid, "expected either SITE/DEVICE or --file"};
   if (call.has("dry-run") && !call.has("file")) return Error{Code::invalid, "--dry-run needs --file"};
+  if (call.has("encoding") && !call.has("file")) return Error{Code::invalid, "--encoding needs --file"};
   constexpr std::array rule_flags{"field",  "alarm",    "when",          "above", "below", "for",
                                   "remove", "open-for", "entry-between", "zone",  "add"};
   const bool is_rule = std::ranges::any_of(rule_flags, [&](const char* flag) { return call.has(flag); });
@@ -268,6 +269,7 @@ std::vector<Command> device_commands() {
       {"exempt", "", "it is never called silent or offline"}, {"learn", "", "go by the rhythm that it shows, as by default"},
       {"name", "TEXT", "the name that people see; '' removes it"}, {"room", "TEXT", "its room; '' removes it"},
       {"file", "FILE", "names and rooms of many devices: CSV with the columns site, device, given_name and given_room"},
+      {"encoding", "NAME", "of --file, such as windows-1252; default: what a byte-order mark names, or else UTF-8"},
       {"dry-run", "", "with --file: only tell what would change"}, {"yes", "", "with --file: replace names and rooms without asking"}},
      {"ams-0042/cellar --alarm water_leak --field decoded.leakage_status --when leak",
       "'*/freezer*' --field temperature_c --above -15 --for 10m", "'*/freezer*' --field temperature_c --above -5 --add",

@@ -91,7 +91,7 @@ Status report_unlisted(const std::map<std::string, NameSheetRow>& rows) {
 }  // namespace
 
 Status set_names_from_file(Call& call) {
-  auto rows = read_name_sheet(call.text("file"));
+  auto rows = read_name_sheet(call.text("file"), call.text("encoding"));
   TRY(rows);
   TRY(call.connect());
   Registry registry;

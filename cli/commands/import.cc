@@ -181,7 +181,7 @@ std::vector<Command> import_commands() {
       {"format", "csv|influx-csv|line-protocol|json", "default: what the first lines show"},
       {"separator", "CHARACTER", "or the word tab; default: what the first lines show"},
       {"columns", "NAME,...", "name all columns of a table, which need not have a header"},
-      {"encoding", "NAME", "such as windows-1252; default: UTF-8 or UTF-16"},
+      {"encoding", "NAME", "such as windows-1252; default: what a byte-order mark names, or else UTF-8"},
       {"decimal", "point|comma", "how to read 1,234, if no row shows it"},
       {"overlap", "skip|add", "what to do in a period in which a device has events already"},
       {"again", "", "disregard earlier imports that retention has deleted from the log"},

@@ -79,7 +79,7 @@ Status check_name_text(std::string_view text, std::string_view what) {
   return Error{Code::invalid, fmt::format("{}: expected one line of at most {} characters", what, characters_max)};
 }
 
-Result<NameSheet> read_name_sheet(const std::string& path) {
+Result<NameSheet> read_name_sheet(const std::string& path, const std::string& encoding) {
   NameSheet sheet;
   const auto read_rows = [&](csv::TableFile& table) -> Status {
     const auto columns = find_name_columns(table);
@@ -90,7 +90,7 @@ Result<NameSheet> read_name_sheet(const std::string& path) {
     }
     return Ok{};
   };
-  TRY(read_sheet(path, {"site", "device"}, "names", read_rows));
+  TRY(read_sheet({path, encoding}, {"site", "device"}, read_rows));
   return sheet;
 }
 

@@ -13,8 +13,8 @@ struct NameSheetRow {
   DeviceName given;   // An empty cell changes nothing.
 };
 
-// By SITE/DEVICE. It leaves out the rows that have neither a name nor a room.
-Result<std::map<std::string, NameSheetRow>> read_name_sheet(const std::string& path);
+// By SITE/DEVICE. It leaves out the rows that have neither a name nor a room. `encoding` may be empty.
+Result<std::map<std::string, NameSheetRow>> read_name_sheet(const std::string& path, const std::string& encoding);
 
 // Fails unless the text can be a name or a room. `what` begins the error.
 Status check_name_text(std::string_view text, std::string_view what);

@@ -87,7 +87,7 @@ Result<std::vector<SiteRow>> read_site_table(const std::string& path) {
     rows = std::move(*found);
     return Ok{};
   };
-  TRY(read_sheet(path, {"agent", "bundle"}, "labels", take_rows));
+  TRY(read_sheet({path}, {"agent", "bundle"}, take_rows));
   return rows;
 }
 

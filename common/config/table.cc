@@ -315,7 +315,7 @@ std::vector<std::pair<std::string, Table>> Table::named_tables(std::string_view 
 
 Result<Document> Document::from_text(std::string_view text, const std::string& name) {
   if (text.size() > file_bytes_max) return Error{Code::invalid, fmt::format("{}: expected at most 16 MiB", name)};
-  auto clean = text::read_whole(text, name);
+  auto clean = text::read_whole(text::with_missing_mark(text), name);
   if (!clean) return std::move(clean).error();
   auto state = std::make_shared<DocumentState>();
   state->name = name;

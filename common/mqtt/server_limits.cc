@@ -82,8 +82,8 @@ std::string ServerLimits::shortfall(Duration wanted_expiry) const {
     lacks.emplace_back("has no QoS 1, so it may drop messages under load and keeps none for an absent client");
   if (!retain) lacks.emplace_back("has no retained messages, so a new subscriber learns no earlier state");
   if (session_expiry && *session_expiry < wanted_expiry)
-    lacks.push_back(fmt::format("keeps a session for {} s instead of {} s, so a longer absence loses messages",
-                                to_millis(*session_expiry) / 1000, to_millis(wanted_expiry) / 1000));
+    lacks.push_back(fmt::format("keeps a session for only {} s, so a longer absence loses messages",
+                                to_millis(*session_expiry) / 1000));
   return lacks.empty() ? "" : fmt::format("the server {}", fmt::join(lacks, "; it "));
 }
 

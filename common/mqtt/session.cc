@@ -76,8 +76,8 @@ void Session::connect() {
   if (!options_.user.empty()) packet.user = options_.user;
   if (!options_.password.empty()) packet.password = as_bytes(options_.password);
   if (version_ == Version::v5) {
-    packet.properties.session_expiry_s = static_cast<std::uint32_t>(
-        std::min<std::int64_t>(to_millis(options_.expiry) / 1000, 0xffff'fffe));  // the next one up is "for ever"
+    packet.properties.session_expiry_s =
+        static_cast<std::uint32_t>(std::min<std::int64_t>(to_millis(options_.expiry) / 1000, never_expires));
     packet.properties.receive_maximum = options_.receive_maximum;
     if (options_.refuse_larger) packet.properties.maximum_packet_size = static_cast<std::uint32_t>(packet_bytes_max());
   }
@@ -330,6 +330,7 @@ bool Session::on_publish(const Publish& packet, std::size_t missing_bytes) {
   if (acknowledged && !taken) taken_before_.clear();
   blocked_ = !taken && !handlers_.message(packet, packet.payload.size() + missing_bytes);
   if (blocked_) return false;
+  since_ = now_;  // The answer to a SUBSCRIBE comes behind the queue, which a slow machine reads for long.
   ++messages_;
   if (!acknowledged) return true;
   taken_before_.erase(packet.id);

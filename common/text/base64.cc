@@ -1,19 +1,20 @@
 #include "common/text/base64.h"
 
+#include <openssl/evp.h>
+
 #include <algorithm>
-#include <cstdint>
+#include <climits>
+
+#include "common/base/assert.h"
 
 namespace edgelog::text {
 
 std::string base64(Bytes bytes) {
-  constexpr std::string_view alphabet = "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789+/";
-  std::string out;
-  for (std::size_t i = 0; i < bytes.size(); i += 3) {
-    std::uint32_t group = 0;
-    for (std::size_t k = 0; k < 3; ++k)
-      group = group << 8 | (i + k < bytes.size() ? std::to_integer<std::uint32_t>(bytes[i + k]) : 0);
-    for (std::size_t k = 0; k < 4; ++k) out += i + k > bytes.size() ? '=' : alphabet[group >> (18 - 6 * k) & 63];
-  }
+  ASSERT(bytes.size() <= INT_MAX / 4 * 3);
+  std::string out((bytes.size() + 2) / 3 * 4 + 1, '\0');  // OpenSSL adds a NUL
+  EVP_EncodeBlock(reinterpret_cast<unsigned char*>(out.data()), reinterpret_cast<const unsigned char*>(bytes.data()),
+                  static_cast<int>(bytes.size()));
+  out.pop_back();
   return out;
 }
 
@@ -25,21 +26,18 @@ std::string base64url(Bytes bytes) {
   return out;
 }
 
+// OpenSSL skips white space around the text, takes padding anywhere, and decodes it as zeros.
 std::optional<std::string> from_base64(std::string_view encoded) {
-  constexpr std::string_view symbols = "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789+/";
-  if (encoded.size() % 4 != 0) return std::nullopt;
-  for (int i = 0; i < 2 && encoded.ends_with('='); ++i) encoded.remove_suffix(1);
-  std::string bytes;
-  std::size_t bits = 0, count = 0;
-  for (const char c : encoded) {
-    const std::size_t value = symbols.find(c);
-    if (value == std::string_view::npos) return std::nullopt;
-    bits = bits << 6 | value;
-    count += 6;
-    if (count < 8) continue;
-    count -= 8;
-    bytes += static_cast<char>(bits >> count);
-  }
+  const std::size_t padding = encoded.size() - std::min(encoded.find('='), encoded.size());
+  if (encoded.size() % 4 != 0 || encoded.size() > INT_MAX || padding > 2 || (padding > 0 && encoded.back() != '='))
+    return std::nullopt;
+  if (encoded.empty()) return std::string();
+  std::string bytes(encoded.size() / 4 * 3, '\0');
+  const int size =
+      EVP_DecodeBlock(reinterpret_cast<unsigned char*>(bytes.data()),
+                      reinterpret_cast<const unsigned char*>(encoded.data()), static_cast<int>(encoded.size()));
+  if (size != std::ssize(bytes)) return std::nullopt;
+  bytes.resize(bytes.size() - padding);
   return bytes;
 }
 

@@ -10,17 +10,19 @@
 namespace edgelog::text {
 namespace {
 
-constexpr std::string_view mark = "\xef\xbb\xbf";  // U+FEFF
-constexpr std::size_t detect_bytes = 4;
+// It is never valid UTF-8, so the line that has it is a fault.
+constexpr std::string_view misfit_byte = "\xff";
 
-std::uint8_t byte_at(std::string_view text, std::size_t at) { return static_cast<std::uint8_t>(text[at]); }
+bool may_become_mark(std::string_view bytes) {
+  return std::ranges::any_of(byte_order_marks, [&](const ByteOrderMark& mark) {
+    return mark.bytes.size() > bytes.size() && mark.bytes.starts_with(bytes);
+  });
+}
 
-std::string not_utf8(std::uint8_t byte) {
-  // From 0xA0 on, Windows-1252 and Latin-1 are the same and equal to Unicode.
-  std::string shown;
-  if (byte >= 0xa1) append_utf8(shown, byte);
-  return shown.empty() ? fmt::format("byte 0x{:02X} is not UTF-8", byte)
-                       : fmt::format("byte 0x{:02X} is not UTF-8 (\"{}\" in Windows-1252)", byte, shown);
+// UTF-16 without its mark may be valid UTF-8, with a NUL behind each letter.
+bool has_nuls_between_letters(std::string_view line) {
+  line = trim(line);
+  return line.size() > 3 && line[1] == '\0' && line[2] != '\0' && line[3] == '\0';
 }
 
 }  // namespace
@@ -29,69 +31,33 @@ void Lines::feed(std::string_view bytes) {
   buffer_.erase(0, begin_);
   searched_ -= begin_;
   begin_ = 0;
-  if (form_ == Form::bytes) {
+  if (is_chosen_ && !encoding_) {
     buffer_.append(bytes);
     return;
   }
   raw_.append(bytes);
-  if (form_ == Form::unknown) detect();
-  if (is_utf16()) decode_utf16();
+  if (is_chosen_ || ended_ || !may_become_mark(raw_)) decode_raw();
 }
 
 void Lines::end() {
-  feed({});
   ended_ = true;
-  if (form_ == Form::unknown) {
-    detect();
-    if (is_utf16()) decode_utf16();
-  }
-  if (high_ != 0) append_utf8(buffer_, std::exchange(high_, 0));
-  if (!raw_.empty()) buffer_ += '\xff';  // half a character: never valid
-  raw_.clear();
+  feed({});
 }
 
-// By the byte-order mark, or by the NULs that every ASCII character has in UTF-16. A short line that is complete is
-// not held back until more arrives.
-void Lines::detect() {
-  const auto is = [&](std::size_t at, bool zero) { return at < raw_.size() && (raw_[at] == '\0') == zero; };
-  const bool complete = raw_.size() > 1 && raw_.ends_with('\n') && raw_.find('\0') == std::string::npos;
-  if (raw_.size() < detect_bytes && !ended_ && !complete) return;
-  std::size_t skip = 0;
-  if (raw_.starts_with(mark)) {
-    form_ = Form::bytes;
-    encoding_ = nullptr;  // the mark says UTF-8
-    skip = mark.size();
-  } else if (raw_.starts_with("\xff\xfe") || raw_.starts_with("\xfe\xff")) {
-    form_ = raw_[0] == '\xff' ? Form::utf16_little : Form::utf16_big;
-    skip = 2;
-  } else if (is(0, false) && is(1, true) && is(2, false) && is(3, true)) {
-    form_ = Form::utf16_little;
-  } else if (is(0, true) && is(1, false) && (raw_.size() == 2 || (is(2, true) && is(3, false)))) {
-    form_ = Form::utf16_big;
-  } else {
-    form_ = Form::bytes;
-  }
-  raw_.erase(0, skip);
-  if (form_ == Form::bytes) buffer_ = std::exchange(raw_, {});
+void Lines::choose_encoding() {
+  const ByteOrderMark* const mark = mark_of(raw_);
+  has_mark_ = mark != nullptr;
+  if (mark != nullptr) raw_.erase(0, mark->bytes.size());
+  if (auto named = Encoding::named(mark != nullptr ? mark->encoding : named_))
+    encoding_ = std::make_unique<Encoding>(std::move(*named));
 }
 
-void Lines::decode_utf16() {
-  const std::size_t little = form_ == Form::utf16_little ? 1 : 0;
-  std::size_t at = 0;
-  for (; at + 2 <= raw_.size(); at += 2) {
-    const char32_t unit = static_cast<char32_t>(byte_at(raw_, at + little)) << 8 | byte_at(raw_, at + 1 - little);
-    const bool low = unit >= 0xdc00 && unit < 0xe000;
-    if (high_ != 0 && low) {
-      append_utf8(buffer_, 0x10000 + ((std::exchange(high_, 0) - 0xd800) << 10) + (unit - 0xdc00));
-      continue;
-    }
-    if (high_ != 0) append_utf8(buffer_, std::exchange(high_, 0));
-    if (unit >= 0xd800 && unit < 0xdc00)
-      high_ = unit;
-    else
-      append_utf8(buffer_, unit);
-  }
-  raw_.erase(0, at);
+void Lines::decode_raw() {
+  if (!std::exchange(is_chosen_, true)) choose_encoding();
+  if (encoding_)
+    raw_.erase(0, encoding_->decode(raw_, ended_, misfit_byte, buffer_));
+  else
+    buffer_ = std::exchange(raw_, {});
 }
 
 bool Lines::next(Line& line) {
@@ -118,36 +84,29 @@ bool Lines::next(Line& line) {
   return true;
 }
 
-void Lines::check(Line& line) {
+void Lines::check(Line& line) const {
   if (line.text.size() > line_bytes_max_) {
     line.text = line.text.substr(0, line_bytes_max_ + 1);
     line.fault = fmt::format("the line is longer than {} bytes", line_bytes_max_);
     return;
   }
   // Files that were joined have a mark in the middle.
-  if (line.text.starts_with(mark)) line.text.remove_prefix(mark.size());
-  const std::size_t valid = valid_utf8(line.text);
-  if (encoding_ != nullptr && !is_utf16()) {
-    if (std::none_of(line.text.begin(), line.text.end(), [](char c) { return (c & '\x80') != 0; })) return;
-    if (!std::exchange(encoding_checked_, true) && valid == line.text.size())
-      return refuse(line, 0, fmt::format("this is UTF-8, not {}", encoding_->name()));
-    const std::size_t understood = encoding_->decode(line.text, converted_);
-    if (understood < line.text.size())
-      return refuse(line, understood,
-                    fmt::format("byte 0x{:02X} is not {}", byte_at(line.text, understood), encoding_->name()));
-    line.text = converted_;
-  } else if (valid < line.text.size()) {
-    refuse(line, valid, is_utf16() ? "half a character of UTF-16" : not_utf8(byte_at(line.text, valid)));
-  }
-}
-
-void Lines::refuse(Line& line, std::size_t at, std::string why) const {
+  if (line.text.starts_with(utf8_mark)) line.text.remove_prefix(utf8_mark.size());
+  std::size_t at = valid_utf8(line.text);
+  if (at == line.text.size() && has_nuls_between_letters(line.text)) at = line.text.find('\0');
+  if (at == line.text.size()) return;
   line.column = count_characters(line.text.substr(0, at)) + 1;
-  line.fault = std::move(why);
+  const auto byte = static_cast<std::uint8_t>(line.text[at]);
+  if (byte == 0)
+    line.fault = "the text has a NUL behind each letter, as UTF-16 has, but no byte-order mark";
+  else if (encoding_)
+    line.fault = fmt::format("the text is not {}", encoding_->name());
+  else
+    line.fault = fmt::format("byte 0x{:02X} is not UTF-8", byte);
 }
 
 Result<std::string> read_whole(std::string_view bytes, const std::string& name) {
-  Lines lines(bytes.size());
+  Lines lines(2 * bytes.size());  // UTF-16 may grow as UTF-8
   lines.feed(bytes);
   lines.end();
   std::string all;

@@ -7,6 +7,7 @@
 //   while (lines.next(line)) use(line);
 #include <cstddef>
 #include <cstdint>
+#include <memory>
 #include <string>
 #include <string_view>
 
@@ -18,16 +19,16 @@ namespace edgelog::text {
 struct Line {
   std::string_view text;     // without its line end; valid until the next call of feed() or next()
   std::uint64_t number = 0;  // from 1
-  std::string fault;         // why it cannot be read, and then `text` has the bytes as they are; empty: all is well
+  std::string fault;         // why it cannot be read, and then `text` need not be UTF-8; empty: all is well
   std::size_t column = 0;    // where bytes are no text, in characters from 1; 0: the fault is another one
 };
 
 class Lines {
  public:
-  // `encoding`: of lines that are not ASCII, where no byte-order mark says otherwise; null: UTF-8. It outlives this
-  // object. A line of more than `line_bytes_max` is a fault, and only its start is kept.
-  explicit Lines(std::size_t line_bytes_max, Encoding* encoding = nullptr)
-      : line_bytes_max_(line_bytes_max), encoding_(encoding) {}
+  // `encoding` counts unless a byte-order mark names one; null: UTF-8. A line of more than `line_bytes_max` is a fault,
+  // and only its start is kept.
+  explicit Lines(std::size_t line_bytes_max, const Encoding* encoding = nullptr)
+      : line_bytes_max_(line_bytes_max), named_(encoding != nullptr ? encoding->name() : "") {}
 
   // Take all lines between two calls: what is not taken stays in memory.
   void feed(std::string_view bytes);
@@ -43,25 +44,22 @@ class Lines {
     return text;
   }
 
-  bool is_utf16() const { return form_ == Form::utf16_little || form_ == Form::utf16_big; }
+  bool is_utf16() const { return encoding_ && encoding_->unit_bytes() == 2; }
+  bool has_mark() const { return has_mark_; }
 
  private:
-  enum class Form : unsigned char { unknown, bytes, utf16_little, utf16_big };
-  void detect();
-  void decode_utf16();
-  void check(Line& line);
-  void refuse(Line& line, std::size_t at, std::string why) const;
+  void choose_encoding();
+  void decode_raw();
+  void check(Line& line) const;
 
   std::size_t line_bytes_max_;
-  Encoding* encoding_;
-  Form form_ = Form::unknown;
-  std::string raw_;        // bytes whose form is unknown, or half a character of UTF-16
-  std::string buffer_;     // [begin_, size) is not yet given out
-  std::string converted_;  // the line, from a named encoding
+  std::string named_;
+  std::unique_ptr<Encoding> encoding_;  // null: UTF-8, or not chosen yet
+  std::string raw_;                     // the beginning of a byte-order mark or of a character
+  std::string buffer_;                  // [begin_, size) is not yet given out
   std::size_t begin_ = 0, searched_ = 0;
   std::uint64_t number_ = 0;
-  char32_t high_ = 0;  // the first half of a surrogate pair
-  bool ended_ = false, after_cr_ = false, encoding_checked_ = false;
+  bool is_chosen_ = false, has_mark_ = false, ended_ = false, after_cr_ = false;
 };
 
 // All of a small file as UTF-8 with "\n" as line ends. Code::invalid: "NAME:LINE:COLUMN: why".

@@ -35,9 +35,23 @@ constexpr std::string_view field_pattern(std::string_view secret) {
   return secret.ends_with(':') ? secret.substr(0, secret.size() - 1) : secret;
 }
 
+// Each pattern has one of these. Every field of every message is tested, and few have any.
+inline constexpr std::array<std::string_view, 7> secret_stems{"pass", "pwd", "secret", "ha1", "token", "key", "code"};
+
+constexpr bool has_secret_stem(std::string_view name) {
+  for (; name.size() >= 3; name.remove_prefix(1))
+    for (const std::string_view stem : secret_stems)
+      if (ascii_lower(name.front()) == stem.front() &&
+          std::ranges::equal(name.substr(0, stem.size()), stem, {}, ascii_lower))
+        return true;
+  return false;
+}
+static_assert(std::ranges::all_of(common_secrets, has_secret_stem));
+
 inline bool is_common_secret(std::string_view field) {
-  return std::ranges::any_of(common_secrets,
-                             [field](const char* one) { return fits_pattern(field_pattern(one), field); });
+  return has_secret_stem(field) && std::ranges::any_of(common_secrets, [field](const char* one) {
+           return fits_pattern(field_pattern(one), field);
+         });
 }
 
 }  // namespace edgelog::text

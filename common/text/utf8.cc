@@ -1,5 +1,7 @@
 #include "common/text/utf8.h"
 
+#include <utf8proc.h>
+
 #include <algorithm>
 #include <array>
 #include <cstdint>
@@ -12,20 +14,11 @@ constexpr std::array<std::string_view, 2> wide_spaces{"\xc2\xa0", "\xe2\x80\xaf"
 
 bool is_space(char c) { return c == ' ' || c == '\t' || c == '\0' || c == '\r' || c == '\n'; }
 
-// Bytes of the character at the front of `text`; 0 if it is none. RFC 3629, section 4.
-std::size_t character_bytes(std::string_view text) {
-  const auto byte = [&](std::size_t i) { return i < text.size() ? static_cast<std::uint8_t>(text[i]) : 0u; };
-  const auto continues = [&](std::size_t i) { return (byte(i) & 0xc0u) == 0x80; };
-  const unsigned lead = byte(0), second = byte(1);
-  if (lead < 0x80) return 1;
-  if (lead < 0xc2 || lead > 0xf4 || !continues(1)) return 0;
-  if (lead < 0xe0) return 2;
-  if (lead < 0xf0) {
-    if ((lead == 0xe0 && second < 0xa0) || (lead == 0xed && second > 0x9f)) return 0;
-    return continues(2) ? 3 : 0;
-  }
-  if ((lead == 0xf0 && second < 0x90) || (lead == 0xf4 && second > 0x8f)) return 0;
-  return continues(2) && continues(3) ? 4 : 0;
+// Returns the bytes of the character at the front of `text`; 0 if it is none.
+std::size_t read_character(std::string_view text, utf8proc_int32_t& character) {
+  const utf8proc_ssize_t bytes = utf8proc_iterate(reinterpret_cast<const utf8proc_uint8_t*>(text.data()),
+                                                  std::ssize(text.substr(0, 4)), &character);
+  return bytes > 0 ? static_cast<std::size_t>(bytes) : 0;
 }
 
 }  // namespace
@@ -40,7 +33,8 @@ std::size_t valid_utf8(std::string_view text) {
       at += sizeof eight;
     }
     if (at == text.size()) break;
-    const std::size_t bytes = character_bytes(text.substr(at));
+    utf8proc_int32_t character = 0;
+    const std::size_t bytes = (text[at] & 0x80) == 0 ? 1 : read_character(text.substr(at), character);
     if (bytes == 0) return at;
     at += bytes;
   }
@@ -53,31 +47,17 @@ std::size_t count_characters(std::string_view utf8) {
 }
 
 char32_t take_character(std::string_view& utf8) {
-  const auto byte = [&](std::size_t i) { return static_cast<char32_t>(static_cast<std::uint8_t>(utf8[i])); };
-  const std::size_t bytes = std::max<std::size_t>(character_bytes(utf8), 1);
-  char32_t c = bytes == 1 ? byte(0) : byte(0) & (0x7fu >> bytes);
-  for (std::size_t i = 1; i < bytes; ++i) c = c << 6 | (byte(i) & 0x3f);
-  utf8.remove_prefix(bytes);
-  return c;
+  utf8proc_int32_t character = 0;
+  const std::size_t bytes = read_character(utf8, character);
+  if (bytes == 0) character = static_cast<std::uint8_t>(utf8.front());
+  utf8.remove_prefix(std::max<std::size_t>(bytes, 1));
+  return static_cast<char32_t>(character);
 }
 
-void append_utf8(std::string& to, char32_t c) {
-  const auto tail = [&](unsigned shift) { to += static_cast<char>(0x80 | (c >> shift & 0x3f)); };
-  if (c < 0x80) {
-    to += static_cast<char>(c);
-  } else if (c < 0x800) {
-    to += static_cast<char>(0xc0 | c >> 6);
-    tail(0);
-  } else if (c < 0x10000) {
-    to += static_cast<char>(0xe0 | c >> 12);
-    tail(6);
-    tail(0);
-  } else {
-    to += static_cast<char>(0xf0 | c >> 18);
-    tail(12);
-    tail(6);
-    tail(0);
-  }
+void append_utf8(std::string& to, char32_t character) {
+  std::array<utf8proc_uint8_t, 4> bytes{};
+  const utf8proc_ssize_t count = utf8proc_encode_char(static_cast<utf8proc_int32_t>(character), bytes.data());
+  to.append(reinterpret_cast<const char*>(bytes.data()), static_cast<std::size_t>(count));
 }
 
 std::string_view trim_end(std::string_view text) {

@@ -10,9 +10,9 @@ LOADED_LATE = ('libargon2.so.1',)  # by common/sasl/password_file.cc
 # A name look-up loads the machine's modules that /etc/nsswitch.conf names. They may need these parts of glibc, and the
 # machine's own parts crash with another version of it.
 GLIBC_PARTS = ('libdl.so.2', 'libpthread.so.0', 'libresolv.so.2', 'librt.so.1')
-# The modules of iconv for what devices send. All of them would take another 6 MB.
+# The modules of iconv for what devices send and Windows saves. All of them would take another 6 MB.
 CHARSETS = re.compile(
-    r'ISO8859-\d+|CP125\d|KOI8-[RU]|IBM(437|850|852|866|874)|MACINTOSH|TIS-620'
+    r'UTF-16|ISO8859-\d+|CP125\d|KOI8-[RU]|IBM(437|850|852|866|874)|MACINTOSH|TIS-620'
     r'|GBK|GB18030|EUC-CN|BIG5|SJIS|CP932|EUC-JP|EUC-KR|UHC'
 )
 ZONES, AUTHORITIES = Path('/usr/share/zoneinfo'), Path('/usr/share/ca-certificates/mozilla')

@@ -43,16 +43,17 @@ port = 1883
 # ca_file = "site-ca.pem"    # TLS to the site's MQTT server; tls = true trusts the system's CAs instead
 # certificate_file = "agent.pem"     # with key_file. mqtt: for that server; mqtt-proxy: devices connect with TLS
 # client_ca_file = "devices-ca.pem"  # mqtt-proxy: devices need a certificate that this CA signed
-# session_expiry = "1d"      # how long the server keeps messages for an agent that is away
+# session_expiry = "30d"     # how long the server keeps messages for an agent that is away; default: unlimited
 # path = "/run/edgelog/agent.sock"   # of a socket
 # time_zone = "Europe/Amsterdam"     # of devices that send local times (Tasmota); "localtime": this machine's
 # base_topic = "home/z2m"    # where devices publish, if that is not the mapping's usual topic
-# charset = "gb18030"        # of devices whose text is not UTF-8
-# hide_secrets = false       # true: json, plain-json and your own mappings store no passwords, door codes or keys
+# charset = "gb18030"        # of all its messages, if that is not UTF-8
+# hide_secrets = false       # true: also leave out topics that are named like a secret, and secrets that a rule names
 # token_file = "http.token"  # http: devices send it as a bearer token; user and password_file ask for a basic login.
                              # listen is where they post; certificate_file and key_file turn on TLS
 # files = "skip"             # http: "keep" adds the pictures of a multipart body to its event
 # query = "skip"             # http: "keep" adds the query's fields to the events of a body
+# anonymous = false          # http: true opens it beyond this machine without a login
 # accept_get = false         # http: a GET is an event too, for devices that can only call a URL
 # body_bytes_max = "16MiB"   # http: the largest request; each event in it is limited by message_bytes_max
 
@@ -265,6 +266,7 @@ Status check(AgentConfig& config) {
   if (!admin)
     return Error{Code::invalid, fmt::format("admin: expected {}, got \"{}\"", admin.error().what, config.admin)};
   config.admin_endpoint = *admin;
+  TRY(check_logins(config));
   if (config.site.empty()) config.site = config.id;
   if (config.site.size() > 64 || !is_utf8(config.site))
     return Error{Code::invalid, "site: expected at most 64 bytes of UTF-8"};

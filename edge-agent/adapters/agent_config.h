@@ -36,8 +36,8 @@ struct InputConfig {
   bool answers_itself = false;   // a proxy with server = "none"; `host` is then "none", and `port` 0
   std::string users_file = {};   // of that one
   std::vector<std::string> filters;
-  std::string path;                           // of a socket
-  Duration session_expiry = seconds(86'400);  // of a subscription
+  std::string path;                                // of a socket
+  Duration session_expiry = seconds(0xffff'ffff);  // of a subscription; this is MQTT's value for unlimited
 };
 
 struct ManageConfig {

@@ -5,8 +5,10 @@
 
 #include <algorithm>
 
+#include "common/text/host.h"
 #include "common/uplink/names.h"
 #include "edge-agent/adapters/inputs/line_feed.h"
+#include "edge-agent/adapters/inputs/session_notes.h"
 #include "edge-agent/adapters/site_inputs.h"
 #include "edge-agent/mapping/topic_filters.h"
 
@@ -107,6 +109,20 @@ std::vector<Objection> objections(const InputConfig& input, const std::vector<In
       all.push_back({"filters", fmt::format("filters for topics that the mapping '{}' has rules for ({}), not '{}'",
                                             input.mapping.name, fmt::join(useful, ", "), filter)});
   return all;
+}
+
+Status check_logins(const AgentConfig& config) {
+  for (const InputConfig& input : config.inputs) {
+    const HttpInputOptions& http = input.http;
+    const bool has_login = !http.login.password.empty() || !http.login.token.empty();
+    if (http.host.empty() || has_login || http.anonymous || text::is_loopback(http.host)) continue;
+    if (SessionNotes(config.data + "/mqtt-sessions.json").knows_address(input.kind->address(input))) continue;
+    return Error{Code::invalid,
+                 fmt::format("input {}: anyone who reaches {}:{} could post events; set token_file, or user and "
+                             "password_file. If its devices cannot log in, set anonymous = true",
+                             input.name, http.host, http.port)};
+  }
+  return Ok{};
 }
 
 std::string impossible_stream(const Mapping& mapping, const std::string& site) {

@@ -16,6 +16,8 @@ struct Objection {
 std::vector<Objection> objections(const InputConfig& input, const std::vector<InputConfig>& others);
 // A sentence for each subscriber that stores what an earlier one stores. Released agents run so, so it is no objection.
 std::vector<std::string> doubled_inputs(const std::vector<InputConfig>& inputs);
+// Refuses an HTTP input to which anyone on the network could post, unless its owner says so or it has run before.
+Status check_logins(const AgentConfig& config);
 // A stream that the mapping names after the site, where that makes no Kafka topic; empty: there is none.
 std::string impossible_stream(const Mapping& mapping, const std::string& site);
 

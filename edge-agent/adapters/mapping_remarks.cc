@@ -38,6 +38,7 @@ std::vector<std::string> mapping_notes(const Intake& intake) {
   for (const EntityAdvice& advice : intake.entity_advice()) notes.push_back(advice.text(3));
   if (std::string advice = intake.translator().sparkplug().advice(); !advice.empty())
     notes.push_back(std::move(advice));
+  if (std::string advice = intake.translator().charset_advice(); !advice.empty()) notes.push_back(std::move(advice));
   if (!intake.follows_all_retained())
     notes.push_back(
         fmt::format("the input follows its limit of {} retained topics; on further ones, it misses a state "

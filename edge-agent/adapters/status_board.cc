@@ -230,6 +230,8 @@ void StatusBoard::refresh_readiness(const std::vector<StreamStatus>& streams) {
   ready_.report("link", driver_.link_problem());
   const std::string packets = uplink_.packet_note();
   ready_.note("link", packets.empty() ? std::vector<std::string>{} : std::vector{packets});
+  const std::string crowding = driver_.streams_note();
+  ready_.note("streams", crowding.empty() ? std::vector<std::string>{} : std::vector{crowding});
   const Moment now = driver_.now();
   const std::string clock = clock_note(now.wall, driver_.core().best_time(now));
   ready_.note("clock", clock.empty() ? std::vector<std::string>{} : std::vector{clock});

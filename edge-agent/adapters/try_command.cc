@@ -85,6 +85,7 @@ class Trial {
     for (const std::string& entity : translator_.entities().unread()) LOG(warning, "not stored: {}", entity);
     for (const EntityAdvice& advice : advise_on(translator_.entities())) LOG(warning, "{}", advice.text(1000));
     if (const std::string advice = translator_.sparkplug().advice(); !advice.empty()) LOG(warning, "{}", advice);
+    if (const std::string advice = translator_.charset_advice(); !advice.empty()) LOG(warning, "{}", advice);
     for (const std::string& finding : review_.findings()) LOG(warning, "{}", finding);
     if (!unsubscribed_.empty())
       LOG(warning, "an input of the kind \"mqtt\" subscribes only to {}; for topics such as {}, give it `filters`",
@@ -239,8 +240,8 @@ int run_try_command(int argc, const char* const* argv) {
   settings.add("site", config.site, "first part of every key", "a placeholder");
   settings.add("time_zone", config.time_zone, "of devices that send local times", "empty: the mapping's");
   settings.add("base_topic", config.options.base_topic, "where devices publish", "empty: the mapping's usual topic");
-  settings.add("charset", config.options.charset, "of devices whose text is not UTF-8", "empty: the mapping's");
-  settings.add("hide_secrets", config.options.hide_secrets, "leave out passwords, door codes and keys",
+  settings.add("charset", config.options.charset, "the encoding of all messages", "empty: the mapping's");
+  settings.add("hide_secrets", config.options.hide_secrets, "also leave out topics that are named like a secret",
                "the mappings for makers' devices always do");
   settings.add("hex", config.hex, "payloads are hexadecimal", "only binary payloads need it");
   settings.add("message_bytes_max", config.message_bytes_max, "largest message", "the agent's default").range =

@@ -43,17 +43,39 @@ void Driver::remove_input(const std::string& name) {
   inputs_.erase(found);
 }
 
+std::optional<StreamId> Driver::stream_for(std::string_view topic) {
+  if (const auto known = streams_.find(topic); known != streams_.end()) return known->second;
+  const auto stream = core_.stream(topic);
+  if (!stream) return std::nullopt;
+  streams_.emplace(topic, *stream);
+  new_stream_ = std::max(new_stream_, std::optional(core_.rank(*stream)));
+  return stream;
+}
+
+// An event whose own stream finds no place still reaches the server if it tells of an alarm or a door.
+std::optional<StreamId> Driver::stand_in_for(const Content& content) {
+  crowded_out_ = content.topic;
+  follows_alarms_ = true;
+  if (alarms_.may_change(content.key, content.value)) return stream_for(alarms_stream);
+  return tells_of_door(content.value) ? stream_for(doors_stream) : std::nullopt;
+}
+
+std::string Driver::streams_note() const {
+  if (crowded_out_.empty() || core_.has_stream(crowded_out_)) return {};
+  return fmt::format(
+      "the site has its limit of {} streams, so events of new ones such as {} become dead letters, or go to `alarms` "
+      "and `doors` if they tell of these. Correct the devices that name stray streams; idle ones go once their copies "
+      "have expired. A table [stream.NAME] gives a stream a place at once",
+      config_.streams_max, crowded_out_);
+}
+
 Taking Driver::take(Taken& message, std::span<const Content> contents) {
   message.events.clear();
   for (const Content& content : contents) {
-    auto known = streams_.find(content.topic);
-    if (known == streams_.end()) {
-      const auto stream = core_.stream(content.topic);
-      if (!stream) return {Outcome::refused, "too many streams", {}};
-      known = streams_.emplace(content.topic, *stream).first;
-      new_stream_ = std::max(new_stream_, std::optional(core_.rank(*stream)));
-    }
-    message.events.push_back({known->second, static_cast<std::int32_t>(bytes_of(content))});
+    auto stream = stream_for(content.topic);
+    if (!stream) stream = stand_in_for(content);
+    if (!stream) return {Outcome::refused, "too many streams", {}};
+    message.events.push_back({*stream, static_cast<std::int32_t>(bytes_of(content))});
   }
   classify(message, contents);
   const Taking taking = core_.step(ports_.clock(), message, effects_);
@@ -253,10 +275,15 @@ void Driver::committed(CommitDone done) {
 
 void Driver::tell_usage() {
   const LogUsage usage = ports_.log.usage();
+  const std::uint64_t released = core_.counts().streams_released;
   core_.step(
       ports_.clock(),
       Usage{usage.log_bytes, usage.short_of_space, usage.takes_alarms, usage.disk_bytes_max, usage.reserve_bytes},
       effects_);
+  if (core_.counts().streams_released != released) {
+    std::erase_if(streams_, [this](const auto& entry) { return !core_.has_stream(entry.first); });
+    crowded_out_.clear();
+  }
   const bool full = core_.is_disk_full();
   if (std::exchange(short_of_space_, full) != full)
     LOG(warning, "{}",

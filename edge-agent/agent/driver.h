@@ -59,6 +59,7 @@ class Driver {
   Taking take(Taken& message, std::span<const Content> contents);
   // The stream of a Kafka topic. Nothing: there are too many streams.
   std::optional<StreamId> stream(std::string_view topic) { return core_.stream(topic); }
+  std::string streams_note() const;  // Empty: every stream has found a place.
   // Why a mapping on trial may not store these, with `headers_bytes` each; empty: it may. A stream is never removed,
   // so a trial leaves a quarter of them to the mapping that it may give way to.
   std::string_view objection_on_trial(std::span<const Content> contents, std::size_t headers_bytes) const;
@@ -192,6 +193,8 @@ class Driver {
   void forget(const Transaction& transaction);
   void tell_usage();
   void report_drops();
+  std::optional<StreamId> stream_for(std::string_view topic);
+  std::optional<StreamId> stand_in_for(const Content& content);
   void resume_inputs();
   bool is_there(const Inlet* input) const;
 
@@ -226,6 +229,7 @@ class Driver {
   std::vector<Waiting> waiting_, waiting_under_way_;
   std::map<std::string, Inlet*, std::less<>> inputs_;
   std::map<std::string, StreamId, std::less<>> streams_;
+  std::string crowded_out_;                                   // the last topic that found no place
   std::map<std::pair<StreamId, EventIndex>, Buffer> stored_;  // bytes of batches in flight, as far as they fit
   std::size_t stored_bytes_ = 0;
   std::map<StreamId, std::deque<Reading>> reading_;  // in the order in which they are published

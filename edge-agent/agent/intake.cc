@@ -9,6 +9,7 @@
 #include "common/base/hash.h"
 #include "common/uplink/late_numbers.h"
 #include "common/uplink/names.h"
+#include "edge-agent/mapping/dead_letter.h"
 #include "edge-agent/mapping/gap_record.h"
 #include "edge-agent/mapping/mapping_secrets.h"
 
@@ -107,14 +108,18 @@ void Intake::snapshots_ended(std::uint64_t subscriptions) {
 }
 
 Outcome Intake::deliver(std::string_view topic, Bytes payload, bool retained, std::size_t whole_bytes) {
-  if (topic == mapping().republished.topic) republished_.watch(as_text(payload), retained, driver_.now());
-  const Payload payloads[] = {{payload, whole_bytes}};
+  return deliver_payload(topic, {payload, whole_bytes}, retained);
+}
+
+Outcome Intake::deliver_payload(std::string_view topic, const Payload& payload, bool retained) {
+  if (topic == mapping().republished.topic) republished_.watch(as_text(payload.bytes), retained, driver_.now());
+  const Payload payloads[] = {payload};
   const std::span<Translated> messages = translate(topic, payloads, retained);
   const bool list = messages.size() > 1 || !messages.front().element.empty();
   const Outcome outcome = list ? begin_group(messages) : take_single(messages.front());
   if (outcome != Outcome::blocked) {
     if (list) take_all(messages);
-    note_hubs(messages, payload);
+    note_hubs(messages, payload.bytes);
     if (list) driver_.end_group(std::nullopt);
   }
   finish(payloads, outcome);
@@ -202,6 +207,10 @@ void Intake::finish(std::span<const Payload> payloads, Outcome outcome) {
   translator_.release();
   if (outcome == Outcome::blocked) return;  // counted when it comes again
   translator_.device_classes().forget_missed_alarm();
+  if (!has_advised_charset_ && !translator_.charset_advice().empty()) {
+    has_advised_charset_ = true;
+    LOG(warning, "input {}: {}", options_.input, translator_.charset_advice());
+  }
   counts_.messages.add(payloads.size());
   if (tally_.stored + tally_.dropped > 0) counts_.mapped.add();
   for (const Payload& payload : payloads) counts_.bytes.add(payload.bytes.size());
@@ -244,7 +253,7 @@ Outcome Intake::begin_group(std::span<const Translated> messages) {
     for (std::size_t i = 0; i < message.count; ++i)
       add(message.events[i].stream, message.events[i].key.size() + message.events[i].value.size());
     if (message.verdict == Mapped::Verdict::refused && options_.dead_letters)
-      add(uplink::dead_letter_topic, std::min(message.source_bytes().size(), dead_letter_payload_max));
+      add(uplink::dead_letter_topic, letter_payload(mapping(), topic_, message).bytes.size());
   }
   contents_.clear();
   for (const Translated& message : messages)
@@ -413,9 +422,10 @@ Outcome Intake::take_refused(Translated& message) {
 }
 
 Outcome Intake::offer_dead_letter(Translated& message) {
-  const Bytes kept = before_secrets(mapping().secrets, message.source_bytes());
-  const std::string value = dead_letter_value(
-      {options_.agent, options_.input, topic_, message.reason, message.detail, kept, message.payload.whole_bytes});
+  const LetterPayload kept = letter_payload(mapping(), topic_, message);
+  const std::string value =
+      dead_letter_value({options_.agent, options_.input, topic_, message.reason, message.detail, as_bytes(kept.bytes),
+                         kept.whole_bytes, message.around ? message.position : 0});
   message.time = {};
   const Content content{uplink::dead_letter_topic, message.device.empty() ? options_.site : message.key, value,
                         headers_.of(message)};

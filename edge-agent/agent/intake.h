@@ -69,6 +69,7 @@ class Intake {
   // device sends it again by itself. `retained`: a snapshot of MQTT. `whole_bytes`: as in Payload. The caller settles
   // the driver after the last of a burst.
   Outcome deliver(std::string_view topic, Bytes payload, bool retained, std::size_t whole_bytes = 0);
+  Outcome deliver_payload(std::string_view topic, const Payload& payload, bool retained);
   // The same for a subscriber. A snapshot is an event if its state has changed meanwhile: see retained_states.h.
   // `queued`: it may have waited at the server for long. `earliest`: it was not published before; -1: not known.
   Outcome deliver_subscribed(std::string_view topic, const Payload& payload, Arrival arrival,
@@ -176,6 +177,7 @@ class Intake {
   IntakeCounts counts_;
   log::RateLimit complaints_{5, seconds(10)};
   std::uint64_t line_ = 0;
+  bool has_advised_charset_ = false;
   // Of the delivery at hand.
   std::string_view topic_;
   bool first_snapshot_ = false, is_changed_snapshot_ = false, was_queued_ = false;

@@ -13,13 +13,11 @@ void RecentMessages::add(const Mapping& mapping, std::string_view topic, const P
   if (!whole || topic.empty() || topic.size() + payload.bytes.size() > bytes_max_ / 4) return;
   Captures captures;
   const TopicRule* const rule = mapping.match(topic, captures, true);
-  if (rule != nullptr && ((rule->ignore && rule->bare.empty()) || any_is_secret(mapping.secrets, rule->columns)))
-    return;
+  if (rule != nullptr && ((rule->ignore && rule->bare.empty()) || any_is_secret(mapping, rule->columns))) return;
   if (names_a_secret(mapping.secrets, topic)) return;
-  Message message{std::string(topic), {}};
-  if (!remove_secrets(mapping.secrets, as_text(payload.bytes), message.payload))
-    message.payload = as_text(payload.bytes);
-  if (before_secrets(mapping.secrets, as_bytes(message.payload)).size() < message.payload.size()) return;
+  Message message{std::string(topic), {}, payload.converted};
+  if (!remove_secrets(mapping, as_text(payload.bytes), message.payload)) message.payload = as_text(payload.bytes);
+  if (before_secrets(mapping, as_bytes(message.payload)).size() < message.payload.size()) return;
   bytes_ += message.topic.size() + message.payload.size();
   messages_.push_back(std::move(message));
   while (messages_.size() > count_max || bytes_ > bytes_max_) {
@@ -39,7 +37,8 @@ void RecentMessages::note_stored(std::string_view topic) {
 void RecentMessages::sift(const Mapping& mapping) {
   bytes_ = 0;
   noted_.clear();
-  for (const Message& message : std::exchange(messages_, {})) add(mapping, message.topic, {as_bytes(message.payload)});
+  for (const Message& message : std::exchange(messages_, {}))
+    add(mapping, message.topic, {.bytes = as_bytes(message.payload), .converted = message.converted});
 }
 
 }  // namespace edgelog::agent

@@ -16,6 +16,7 @@ class RecentMessages {
   static constexpr std::size_t count_max = 100, topics_max = 10'000;
   struct Message {
     std::string topic, payload;
+    bool converted = false;  // as in Payload
   };
 
   // 0: nothing is kept.

@@ -2,7 +2,9 @@
 
 #include <algorithm>
 #include <array>
+#include <bit>
 #include <functional>
+#include <set>
 
 #include "common/base/bytes.h"
 
@@ -17,6 +19,7 @@ constexpr int ids_kept = 2 * lap;
 constexpr int entry_distance_max = 500;
 constexpr std::uint32_t no_digest = 0;
 constexpr std::size_t doubted_max = 1000;
+constexpr std::size_t run_wanted = 32;  // Even two payloads make billions of such runs.
 constexpr std::size_t packet_entry_bytes = 6;
 constexpr std::size_t log_changes_max = 20'000, log_bytes_max = packet_entry_bytes * ids_kept * 2;
 
@@ -46,6 +49,7 @@ void StoredPackets::disconnected() {
   has_new_message_ = false;
   places_.clear();
   doubted_.clear();
+  resends_ = {};
 }
 
 void StoredPackets::forget() {
@@ -67,7 +71,7 @@ std::vector<StoredPackets::Place> StoredPackets::places_of(const Packet& packet)
     places = places.front().age < 0 ? std::vector<Place>() : fitting(places, packet.digest);
     if (!places.empty() || is_in_doubt()) return places;
   }
-  if (steps_to(packet.id, newest_) <= entry_distance_max + 1) return {};  // 1 for the id 0
+  if (lies_just_ahead(packet.id)) return {};
   const int age = age_of(packet.id);
   return fitting({{age, age < window}, {age + lap, false}}, packet.digest);
 }
@@ -78,25 +82,94 @@ std::vector<StoredPackets::Place> StoredPackets::fitting(const std::vector<Place
   std::vector<Place> left;
   for (Place place : places) {
     if (!place.is_certain && place.age > age_of(entries_.front())) continue;
-    const auto entry = std::ranges::lower_bound(entries_, place.age, std::greater<>(),
-                                                [this](const Entry& one) { return age_of(one); });
-    place.has_message = entry != entries_.end() && age_of(*entry) == place.age && entry->digest != no_digest;
-    if (place.has_message && entry->digest != digest) continue;
+    const std::uint32_t stored = digest_at(place.age);
+    place.has_message = stored != no_digest;
+    if (place.has_message && stored != digest) continue;
     const bool is_known = !left.empty() && left.front().is_certain && left.front().has_message;
-    place.is_certain = place.is_certain || (place.has_message && !is_known && is_unique(*entry));
+    place.is_certain = place.is_certain || (place.has_message && !is_known && is_unique({digest}));
     left.push_back(place);
   }
   return left;
 }
 
-bool StoredPackets::is_unique(const Entry& entry) const {
-  return std::ranges::none_of(
-      entries_, [&](const Entry& other) { return other.digest == entry.digest && other.position != entry.position; });
+std::uint32_t StoredPackets::digest_at(int age) const {
+  const auto entry =
+      std::ranges::lower_bound(entries_, age, std::greater<>(), [this](const Entry& one) { return age_of(one); });
+  return entry != entries_.end() && age_of(*entry) == age ? entry->digest : no_digest;
+}
+
+bool StoredPackets::lies_just_ahead(std::uint16_t id) const {
+  return steps_to(id, newest_) <= entry_distance_max + 1;  // 1 for the id 0
+}
+
+// Whether messages with these digests were stored in a row exactly once.
+bool StoredPackets::is_unique(const std::vector<std::uint32_t>& digests) const {
+  int found = 0;
+  for (auto first = entries_.begin(); first != entries_.end() && found < 2 && !digests.empty(); ++first) {
+    if (first->digest != digests.front()) continue;
+    auto wanted = digests.begin();
+    for (auto entry = first; entry != entries_.end() && wanted != digests.end(); ++entry) {
+      if (entry->digest == no_digest) continue;
+      if (entry->digest != *wanted) break;
+      ++wanted;
+    }
+    found += wanted == digests.end() ? 1 : 0;
+  }
+  return found == 1;
+}
+
+// The digests of the entries that the run meets if it begins at `age`. Nothing: one of them is another.
+std::optional<std::vector<std::uint32_t>> StoredPackets::matches(std::span<const Packet> run, int age) const {
+  std::vector<std::uint32_t> digests;
+  for (std::size_t at = 0; at < run.size() && age >= 0; ++at) {
+    if (at > 0) age -= steps_to(run[at].id, run[at - 1].id);
+    const std::uint32_t stored = digest_at(age);
+    if (stored != no_digest && stored != run[at].digest) return std::nullopt;
+    if (stored != no_digest) digests.push_back(stored);
+  }
+  return digests;
+}
+
+// Where new messages have the same ids, the proof must be stronger: a counter may come round together with the ids.
+bool StoredPackets::needs_longer(std::span<const Packet> run, bool is_complete) {
+  const Packet& first = run.front();
+  if (!first.resent || resends_.has_appended || resends_.are_new) return false;
+  std::vector<Place> places = places_of(first);
+  if (std::ranges::any_of(places, &Place::is_certain)) return false;
+  const bool may_be_next = places.empty() && lies_just_ahead(first.id);
+  if (may_be_next && digest_at(age_of(first.id)) != no_digest) places = {{age_of(first.id), false}};
+  if (places.empty()) return false;
+  is_complete = is_complete || run.size() >= doubted_max;
+  const bool is_due = is_complete || (run.size() >= run_wanted && std::has_single_bit(run.size()));
+  bool has_place = false;
+  for (const Place& place : places) {
+    const auto digests = matches(run, place.age);
+    has_place = has_place || digests;
+    if (!digests || !is_due) continue;
+    const bool repeats = std::set(digests->begin(), digests->end()).size() < digests->size();
+    if ((may_be_next && (digests->size() < run_wanted || !repeats)) || !is_unique(*digests)) continue;
+    places_ = {{place.age + 1, true}};  // as if the message before it had passed there
+    return false;
+  }
+  resends_.are_new = !has_place;
+  return has_place && !is_complete;
+}
+
+// After any reconnection, new messages may have the DUP flag and equal those of a round of ids ago. But there are no
+// more of them than the window.
+void StoredPackets::count_suspect(const Packet& packet) {
+  const bool is_far = !places_.empty();
+  if (!is_far && !resends_.is_doubted && digest_at(age_of(packet.id)) != packet.digest) resends_.are_new = true;
+  if (resends_.are_new) return;
+  ++resends_.suspects;
+  resends_.is_doubted = resends_.is_doubted || is_far || resends_.count > window;
 }
 
 void StoredPackets::passed(const Packet& packet, bool stored) {
   places_ = places_of(packet);
+  resends_.count += packet.resent ? 1 : 0;
   if (std::ranges::any_of(places_, &Place::is_certain)) return doubted_.clear();
+  if (packet.resent && stored) count_suspect(packet);
   if (!places_.empty() && doubted_.size() < doubted_max) return void(doubted_.emplace_back(packet, stored));
   places_.clear();
   for (const auto& [earlier, was_stored] : std::exchange(doubted_, {})) append(earlier, was_stored);
@@ -115,6 +188,7 @@ void StoredPackets::append(const Packet& packet, bool stored) {
     reuses_ids_ = reuses_ids_ || (has_new_message_ && !packet.resent);
   }
   has_new_message_ = !packet.resent;
+  resends_.has_appended = true;
   advance_to(packet.id);
   const bool is_due = !entries_.empty() && age_of(entries_.back()) >= entry_distance_max;
   if (reuses_ids_ || (!stored && !is_due)) return;

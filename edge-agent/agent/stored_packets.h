@@ -8,6 +8,7 @@
 #include <cstdint>
 #include <deque>
 #include <optional>
+#include <span>
 #include <string>
 #include <string_view>
 #include <utility>
@@ -37,11 +38,16 @@ class StoredPackets {
   // Call it when the server has begun a new session, and so resends nothing from before.
   void forget();
 
+  // Payloads that repeat, such as cards at a door, prove no place one by one, but a run of them can. `run` has the
+  // resends that have not passed yet. True: hold them, and ask again with one more, or once the run `is_complete`.
+  bool needs_longer(std::span<const Packet> run, bool is_complete);
   bool has(const Packet& packet) const;
   // Call it for each message with a packet id that was dealt with, and say whether it left something in the log.
   void passed(const Packet& packet, bool stored);
   // The message that passed last may be a resend, though has() denied it.
   bool is_in_doubt() const { return !doubted_.empty(); }
+  // How many messages may have been stored a second time since the last call.
+  std::size_t take_doubles() { return resends_.is_doubted ? std::exchange(resends_.suspects, 0) : 0; }
   std::optional<Change> take_change();
 
  private:
@@ -56,11 +62,23 @@ class StoredPackets {
     bool has_message = false;  // The entry there has its digest.
   };
 
+  // What the resends of this connection have shown. They come before everything new.
+  struct Resends {
+    std::size_t count = 0, suspects = 0;
+    bool has_appended = false;
+    bool are_new = false;     // One has contradicted every place.
+    bool is_doubted = false;  // The suspects cannot be explained by an ordinary reconnection.
+  };
+
   int age_of(const Entry& entry) const { return static_cast<int>(newest_ - entry.position); }
   int age_of(std::uint16_t id) const { return static_cast<std::uint16_t>(newest_ - id); }
   std::vector<Place> places_of(const Packet& packet) const;
   std::vector<Place> fitting(const std::vector<Place>& places, std::uint32_t digest) const;
-  bool is_unique(const Entry& entry) const;
+  std::uint32_t digest_at(int age) const;
+  bool lies_just_ahead(std::uint16_t id) const;
+  std::optional<std::vector<std::uint32_t>> matches(std::span<const Packet> run, int age) const;
+  bool is_unique(const std::vector<std::uint32_t>& digests) const;
+  void count_suspect(const Packet& packet);
   void advance_to(std::uint16_t id);
   void append(const Packet& packet, bool stored);
 
@@ -68,6 +86,7 @@ class StoredPackets {
   std::uint32_t newest_ = 0;
   std::vector<Place> places_;                     // of the last message, the latest first
   std::vector<std::pair<Packet, bool>> doubted_;  // what passed while no place was certain, and whether it was stored
+  Resends resends_;
   std::string unsaved_;
   std::size_t changes_in_log_ = 0, bytes_in_log_ = 0;
   bool must_rewrite_ = false, has_new_message_ = false, reuses_ids_ = false;

@@ -8,6 +8,7 @@
 #include "edge-agent/core/dating.h"
 #include "edge-agent/core/flow.h"
 #include "edge-agent/core/gaps.h"
+#include "edge-agent/core/idle_streams.h"
 #include "edge-agent/core/large_batches.h"
 #include "edge-agent/core/opening.h"
 #include "edge-agent/core/pace.h"
@@ -58,6 +59,8 @@ std::optional<StreamId> Agent::stream(std::string_view topic) {
   if (made == nullptr) return std::nullopt;
   return made->row.id;
 }
+
+bool Agent::has_stream(std::string_view topic) const { return parts_->state.by_topic.contains(topic); }
 
 Taking Agent::step(Moment moment, const Taken& in, Effects& out) {
   const Taking taking = take(parts_->state, moment, in);
@@ -128,6 +131,7 @@ void Agent::step(Moment moment, const Incomplete& in, Effects& out) {
 void Agent::step(Moment moment, const Usage& in, Effects& out) {
   parts_->state.usage = in;
   enforce_log(parts_->state, moment);
+  release_idle_streams(parts_->state, moment);
   parts_->go_on(moment, out);
 }
 
@@ -252,7 +256,10 @@ std::vector<Acknowledgement> Agent::acknowledgements() const {
 
 void Agent::set_urgent_linger(std::optional<Duration> linger) { parts_->state.urgent_linger = linger; }
 
-Rank Agent::rank(StreamId id) const { return parts_->state.stream(id).rank(); }
+Rank Agent::rank(StreamId id) const {
+  const auto found = parts_->state.streams.find(id);
+  return found == parts_->state.streams.end() ? Rank{} : found->second->rank();  // It may have been released.
+}
 
 bool Agent::is_wanted(Moment moment, const BatchRow& row) const {
   return awaits_answer(parts_->state, moment.now, parts_->state.stream(row.stream), row);

@@ -23,6 +23,7 @@ namespace edgelog::agent {
 struct Counts {
   std::uint64_t messages_taken = 0, events_taken = 0, repeats = 0, out_of_order = 0, refused = 0, blocked = 0;
   std::uint64_t events_dropped = 0, gaps = 0, gaps_merged = 0;
+  std::uint64_t streams_released = 0;
   std::uint64_t commits = 0, commits_failed = 0;
   std::uint64_t batches_sealed = 0, batches_resealed = 0, batches_published = 0, batches_sent_again = 0;
   std::uint64_t batches_acknowledged = 0, events_acknowledged = 0, events_found = 0, events_renumbered = 0;
@@ -50,8 +51,10 @@ class Agent {
   Agent(const Agent&) = delete;
   Agent& operator=(const Agent&) = delete;
 
-  // The stream of a topic; created when it is new. Nothing: the limit of streams is reached.
+  // The stream of a topic; created when it is new. Nothing: the limit of streams is reached. The id holds
+  // until Counts::streams_released changes, which only a Usage does.
   std::optional<StreamId> stream(std::string_view topic);
+  bool has_stream(std::string_view topic) const;
 
   Taking step(Moment, const Taken&, Effects&);
   void step(Moment, const DeviceSays&, Effects&);

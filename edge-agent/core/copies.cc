@@ -27,6 +27,7 @@ void add_contact(State& state, Moment moment, Stream& stream, Duration contact) 
   copies.contact = Duration{copies.contact.value() + contact.value()};
   if (copies.contact < step) return;
   copies.has_aged = true;
+  copies.newest_age = Duration{copies.newest_age.value() + copies.contact.value()};
   state.journal.add(OnCopies{stream.row.topic, AgeCopies{std::exchange(copies.contact, Duration{0}), keep}});
   accept_replacement(state, moment, stream);
 }
@@ -46,6 +47,7 @@ LogPlace telling_place(const Stream& stream, LogPlace place) { return stream.row
 std::optional<OnCopies> copy_of(Stream& stream, const BatchRow& row, LogPlace place) {
   if (stream.settings.keep_delivered <= Duration{0} || row.damaged) return std::nullopt;
   stream.copies.may_exist = true;
+  stream.copies.newest_age = Duration{-stream.copies.contact.value()};  // That contact was before this copy.
   return OnCopies{stream.row.topic, KeepCopy{row, telling_place(stream, place)}};
 }
 

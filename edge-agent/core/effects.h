@@ -23,6 +23,10 @@ struct PutMeta {
 struct PutStream {
   StreamRow row;
 };
+// Its rows go, with those of its origins and producers. It has no event or batch.
+struct DeleteStream {
+  StreamId stream;
+};
 struct PutOrigin {
   OriginRow row;
 };
@@ -130,9 +134,10 @@ struct SetAside {
   std::int16_t error;
 };
 
-using Op = std::variant<PutMeta, PutStream, PutOrigin, DeleteOrigin, PutProducer, DeleteProducer, PutSource,
-                        DeleteSource, PutRecent, PutGap, InsertEvents, DeleteEvents, Seal, Reseal, PutBatch,
-                        DeleteBatch, SetAside, PutReceipts, PutBirth, PutNotes, PutTimes, CopyAsLetters, OnCopies>;
+using Op =
+    std::variant<PutMeta, PutStream, PutOrigin, DeleteOrigin, PutProducer, DeleteProducer, PutSource, DeleteSource,
+                 PutRecent, PutGap, InsertEvents, DeleteEvents, Seal, Reseal, PutBatch, DeleteBatch, SetAside,
+                 PutReceipts, PutBirth, PutNotes, PutTimes, CopyAsLetters, OnCopies, DeleteStream>;
 
 struct Transaction {
   std::int64_t id = 0;

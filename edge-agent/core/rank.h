@@ -8,8 +8,8 @@
 
 namespace edgelog::agent {
 
-inline constexpr std::string_view alarms_stream = "alarms";
-inline constexpr std::array<std::string_view, 3> safety_streams{"doors", "locks", alarms_stream};
+inline constexpr std::string_view alarms_stream = "alarms", doors_stream = "doors";
+inline constexpr std::array<std::string_view, 3> safety_streams{doors_stream, "locks", alarms_stream};
 // The shipped mappings put smoke, leaks and forced doors into the stream that is named after their system.
 inline constexpr std::array<std::string_view, 10> mixed_streams{
     "zigbee", "tasmota", "shelly", "homeassistant", "esphome", "sparkplug", "lorawan", "nuki", "hikvision", "dahua"};

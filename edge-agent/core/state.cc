@@ -4,6 +4,7 @@
 
 #include "common/base/assert.h"
 #include "common/uplink/names.h"
+#include "edge-agent/core/idle_streams.h"
 
 namespace edgelog::agent {
 
@@ -14,30 +15,10 @@ ProducerId new_producer_id(State& state, const Stream& stream) {
   }
 }
 
-namespace {
-
-// Places are kept for gaps, dead letters and what is configured: devices may name streams, these cannot be crowded out.
-std::size_t places_kept(const State& state, std::string_view but) {
-  std::size_t places = 0;
-  const auto keep = [&](std::string_view topic) { places += topic != but && !state.by_topic.contains(topic) ? 1 : 0; };
-  keep(uplink::gaps_topic);
-  if (!state.config.streams.contains(std::string(uplink::dead_letter_topic))) keep(uplink::dead_letter_topic);
-  for (const auto& [topic, settings] : state.config.streams)
-    if (topic != uplink::gaps_topic) keep(topic);
-  return places;
-}
-
-}  // namespace
-
 Stream* create_stream(State& state, std::string_view topic) {
-  const bool kept = topic == uplink::gaps_topic || topic == uplink::dead_letter_topic ||
-                    state.config.streams.contains(std::string(topic));
-  const bool is_over = state.streams.size() + (kept ? 0 : places_kept(state, topic)) >= state.config.streams_max;
-  if (is_over && topic != uplink::dead_letter_topic) return nullptr;
-  std::int32_t id = 1;
-  if (!state.streams.empty()) id = state.streams.rbegin()->first.value() + 1;
+  if (!has_place_for(state, topic)) return nullptr;
   StreamRow row;
-  row.id = StreamId{id};
+  row.id = free_stream_id(state);
   row.topic = topic;
   const auto configured = state.config.streams.find(row.topic);
   const StreamSettings& settings =
@@ -57,7 +38,7 @@ Stream& gaps_stream(State& state) {
   const auto found = state.by_topic.find(uplink::gaps_topic);
   if (found != state.by_topic.end()) return state.stream(found->second);
   Stream* made = create_stream(state, uplink::gaps_topic);
-  ASSERT(made != nullptr);  // the opening made room for it
+  ASSERT(made != nullptr);  // Its place is reserved.
   return *made;
 }
 

@@ -48,7 +48,8 @@ struct State {
   MetaRow meta;
   std::map<StreamId, std::unique_ptr<Stream>> streams;
   std::map<std::string, StreamId, std::less<>> by_topic;
-  std::vector<StreamId> by_priority;  // the greatest first
+  std::vector<StreamId> by_priority;             // the greatest first
+  std::map<StreamId, std::int64_t> released_in;  // the transaction that deletes the rows of a former stream
 
   std::int64_t opening() const { return meta.opening; }
   Receipts& identities_of(const std::string& input) {

@@ -113,6 +113,7 @@ struct Settling {
 struct CopyState {
   bool may_exist = false, has_aged = false;
   Duration contact{0};        // with the log, by which they have not aged yet
+  Duration newest_age{0};     // which the newest copy is known to have reached in this run
   WallMillis erased_at{-1};   // the latest erasure for which this run has dropped them
   WallMillis deleted_at{-1};  // by the last list, a deletion of the topic that can be undone
 };
@@ -168,6 +169,7 @@ struct Stream {
   std::vector<BorrowedRange> borrowed_ranges;  // ascending
   std::int64_t reserve_bytes = 0;              // what it has taken from the disk's reserve, and not yet given back
   Instant next_age_check{};
+  WallMillis first_seen{-1};  // by release_idle_streams(), before it had any event
   struct Mark {
     Instant at;
     EventIndex next;  // of the stream, then

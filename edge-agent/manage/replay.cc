@@ -23,7 +23,7 @@ struct Shown {
 };
 
 Shown show_message(Translator& translator, const RecentMessages::Message& kept, WallMillis now) {
-  const Payload payloads[] = {{as_bytes(kept.payload)}};
+  const Payload payloads[] = {{.bytes = as_bytes(kept.payload), .converted = kept.converted}};
   Shown shown;
   for (const Translated& message : translator.translate(kept.topic, payloads, false, now)) {
     if (message.verdict == Mapped::Verdict::refused) {

@@ -70,6 +70,7 @@ std::string dead_letter_value(const DeadLetter& letter) {
   member(out, "input", letter.input);
   if (is_utf8(letter.topic)) member(out, "topic", letter.topic);
   member(out, "bytes", static_cast<std::int64_t>(std::max(letter.payload.size(), letter.whole_bytes)));
+  if (letter.position > 0) member(out, "position", static_cast<std::int64_t>(letter.position));
   const Bytes kept = letter.payload.first(std::min(letter.payload.size(), dead_letter_payload_max));
   if (is_utf8(as_text(kept)))
     member(out, "payload", as_text(kept));

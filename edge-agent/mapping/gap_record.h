@@ -19,6 +19,7 @@ struct DeadLetter {
   std::string_view agent, input, topic, reason, detail;
   Bytes payload;
   std::size_t whole_bytes = 0;  // where `payload` is only the beginning
+  std::size_t position = 0;     // of the one element that the payload's list has kept
 };
 std::string dead_letter_value(const DeadLetter& letter);
 

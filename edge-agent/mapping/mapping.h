@@ -251,6 +251,7 @@ class Mapping {
   std::string name;
   std::string extends;  // the shipped mapping to which its file adds; empty: none
   std::vector<TopicRule> topics;
+  std::vector<std::string> asked_secrets;   // common secrets that its rules name, by name and by path
   std::vector<std::string> device_endings;  // patterns of the levels that follow a device's name: device_levels.h
   SourceRule source;
   std::vector<IdentityRule> identities;  // the first that applies counts
@@ -262,7 +263,7 @@ class Mapping {
   bool snapshots = false;            // retained deliveries are events too
   bool ignore_empty = false;         // an empty payload only clears a retained message
   std::vector<std::string> secrets;  // names of fields and topic levels that are never stored: mapping_secrets.h
-  std::string charset;               // of text that is not UTF-8; if it is empty, such text is refused
+  std::string charset;               // of payloads; empty: see payload_charset.h
   std::string advice;                // added to the reason when a payload is refused
   bool device_classes = false;       // discovery messages tell which sensors are detectors: device_classes.h
   RetiredSetting retired;            // by which it was named or written

@@ -545,6 +545,7 @@ Result<Mapping> read_mapping(const config::Document& document, const FindShipped
   mapping.topics = read_topics(root.tables("topic"), base ? base->tables("topic") : std::vector<Table>(), shared);
   mapping.positions = named_positions(mapping);
   check_whole(root, mapping);
+  find_asked_secrets(mapping);
   TRY(document.finish());
   return mapping;
 }

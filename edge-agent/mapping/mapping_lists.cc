@@ -41,6 +41,10 @@ void add_positions(const std::vector<std::string>& names, std::set<std::size_t>&
   }
 }
 
+bool holds(const JsonField& field, const JsonField& list) {
+  return field.raw.data() <= list.raw.data() && list.raw.data() < field.raw.data() + field.raw.size();
+}
+
 }  // namespace
 
 std::vector<std::string> message_fields(const Mapping& mapping, const TopicRule& rule) {
@@ -80,12 +84,29 @@ const JsonField* list_of_messages(const TopicRule& rule, const JsonObject& paylo
   return list != nullptr && list->kind == JsonKind::array ? list : nullptr;
 }
 
+AroundList around_list(const JsonObject& payload, const JsonField& list) {
+  if (payload.bare) return {"[", "]"};
+  AroundList around{"{", {}};
+  std::string* text = &around.before;
+  for (const JsonField& field : payload.fields) {
+    if (field.depth > 1) continue;
+    text->append(*text == "{" ? "" : ",").append(field.raw_name).append(1, ':');
+    if (!holds(field, list)) {
+      *text += field.raw;
+      continue;
+    }
+    const auto at = static_cast<std::size_t>(list.raw.data() - field.raw.data());
+    *text += field.raw.substr(0, at + 1);
+    text = &(around.after = field.raw.substr(at + list.raw.size() - 1));
+  }
+  *text += '}';
+  return around;
+}
+
 Envelope::Envelope(const TopicRule& rule, const JsonObject& payload, const JsonField& list)
     : rule_(rule), list_(list.raw) {
   for (const JsonField& field : payload.fields) {
-    const bool holds_list =
-        field.raw.data() <= list.raw.data() && list.raw.data() < field.raw.data() + field.raw.size();
-    if (holds_list) continue;
+    if (holds(field, list)) continue;
     const std::string_view raw = keep(field.raw);
     const std::string_view text = field.kind == JsonKind::string ? keep(field.text) : raw;
     around_.fields.push_back({keep(field.name), keep(field.raw_name), raw, text, field.kind, 1});

@@ -19,6 +19,12 @@ std::vector<std::size_t> named_positions(const Mapping& mapping);
 // The list whose elements `rule` takes for messages; null if the payload has none.
 const JsonField* list_of_messages(const TopicRule& rule, const JsonObject& payload);
 
+// The payload's JSON up to the first element of that list, and from behind the last one.
+struct AroundList {
+  std::string before, after;
+};
+AroundList around_list(const JsonObject& payload, const JsonField& list);
+
 // A copy of such a list and of the fields around it, which stays valid while the parser reads the elements.
 class Envelope {
  public:

@@ -85,7 +85,7 @@ std::string_view why_untrusted(ClockTrust trust) {
   }
 }
 
-// These names are harmless for other makers, so `hide_secrets` does not cover them.
+// These names are harmless for other makers, so they are not among the common secrets.
 bool looks_like_door_code(const JsonField& field) {
   constexpr std::size_t code_digits_min = 4;
   return field.text.size() >= code_digits_min && std::ranges::all_of(field.text, text::is_digit) &&

@@ -1,17 +1,21 @@
 #include "edge-agent/mapping/mapping_secrets.h"
 
 #include <algorithm>
+#include <iterator>
 
 #include "common/text/numbers.h"
 #include "common/text/secrets.h"
 #include "common/text/strings.h"
 #include "edge-agent/mapping/gap_record.h"
 #include "edge-agent/mapping/json_text.h"
+#include "edge-agent/mapping/mapping_lists.h"
 
 namespace edgelog::agent {
 namespace {
 
 using text::ascii_lower, text::common_secrets, text::field_pattern, text::fits_pattern;
+
+constexpr std::string_view binary_field = "base64";  // The HTTP input turns a binary body into this field.
 
 bool is_secret_field(const std::vector<std::string>& secrets, std::string_view name) {
   return std::ranges::any_of(secrets, [&](const std::string& one) { return fits_pattern(field_pattern(one), name); });
@@ -32,6 +36,42 @@ std::size_t end_of_member(std::string_view json, std::size_t at) {
 
 bool is_name_character(char c) {
   return text::is_digit(c) || c == '_' || (ascii_lower(c) >= 'a' && ascii_lower(c) <= 'z');
+}
+
+template <class Test>
+bool remove_members(std::string_view json, std::string& out, Test is_unwanted) {
+  if (trim_payload(json).substr(0, 1).find_first_of("{[") != 0) return false;
+  out.clear();
+  std::size_t copied = 0;
+  for (std::size_t at = json.find('"'); at != std::string_view::npos; at = json.find('"', at)) {
+    const std::size_t begin = at;
+    at = behind_string(json, at);
+    const std::size_t colon = json.find_first_not_of(json_space, at);
+    if (colon == std::string_view::npos || json[colon] != ':') continue;
+    std::string_view name = json.substr(begin + 1, at - begin - 2);
+    text::skip(name, '@');  // an attribute of XML
+    if (!is_unwanted(name)) continue;
+    out += json.substr(copied, begin - copied);
+    at = end_of_member(json, colon + 1);
+    // One comma goes with the member: the one behind it, or else the one before it.
+    if (at < json.size() && json[at] == ',')
+      ++at;
+    else if (const std::size_t last = out.find_last_not_of(json_space); last != std::string::npos && out[last] == ',')
+      out.resize(last);
+    copied = at;
+  }
+  if (copied > 0) out += json.substr(copied);
+  return copied > 0;
+}
+
+// An escape such as \n or %22 may be glued to the front of a name.
+bool ends_with_secret(const Mapping& mapping, std::string_view word) {
+  const auto ends_it = [&](std::string_view secret) {
+    return fits_pattern('*' + std::string(field_pattern(secret)), word);
+  };
+  if (word.empty()) return false;
+  return (text::has_secret_stem(word) && std::ranges::any_of(common_secrets, ends_it)) ||
+         std::ranges::any_of(mapping.secrets, ends_it);
 }
 
 }  // namespace
@@ -55,50 +95,56 @@ bool names_a_secret(const std::vector<std::string>& secrets, std::string_view to
   return false;
 }
 
-bool remove_secrets(const std::vector<std::string>& secrets, std::string_view json, std::string& out) {
-  if (secrets.empty() || trim_payload(json).substr(0, 1).find_first_of("{[") != 0) return false;
-  out.clear();
-  std::size_t copied = 0;
-  for (std::size_t at = json.find('"'); at != std::string_view::npos; at = json.find('"', at)) {
-    const std::size_t begin = at;
-    at = behind_string(json, at);
-    const std::size_t colon = json.find_first_not_of(json_space, at);
-    if (colon == std::string_view::npos || json[colon] != ':') continue;
-    std::string_view name = json.substr(begin + 1, at - begin - 2);
-    text::skip(name, '@');  // an attribute of XML
-    if (!is_secret_field(secrets, name)) continue;
-    out += json.substr(copied, begin - copied);
-    at = end_of_member(json, colon + 1);
-    // One comma goes with the member: the one behind it, or else the one before it.
-    if (at < json.size() && json[at] == ',')
-      ++at;
-    else if (const std::size_t last = out.find_last_not_of(json_space); last != std::string::npos && out[last] == ',')
-      out.resize(last);
-    copied = at;
-  }
-  if (copied > 0) out += json.substr(copied);
-  return copied > 0;
+bool is_secret(const Mapping& mapping, std::string_view field) {
+  return (text::is_common_secret(field) && std::ranges::count(mapping.asked_secrets, field) == 0) ||
+         is_secret_field(mapping.secrets, field);
 }
 
-Bytes before_secrets(const std::vector<std::string>& secrets, Bytes payload) {
-  if (secrets.empty()) return payload;
-  const std::string_view text = as_text(payload).substr(0, dead_letter_payload_max);
-  // An escape such as \n or %22 may be glued to the front of a name.
-  std::vector<std::string> endings;
-  endings.reserve(secrets.size());
-  for (const std::string& secret : secrets) endings.push_back('*' + std::string(field_pattern(secret)));
+bool any_is_secret(const Mapping& mapping, const std::vector<std::string>& fields) {
+  return std::ranges::any_of(fields, [&](const std::string& field) { return is_secret(mapping, field); });
+}
+
+bool remove_secrets(const Mapping& mapping, std::string_view json, std::string& out) {
+  return remove_members(json, out, [&](std::string_view name) { return is_secret(mapping, name); });
+}
+
+bool remove_unread_secrets(const Mapping& mapping, std::string_view json, std::string& out) {
+  return remove_members(json, out, [&](std::string_view name) {
+    return is_secret(mapping, name) || (name == binary_field && !mapping.secrets.empty());
+  });
+}
+
+Bytes before_secrets(const Mapping& mapping, Bytes payload) {
+  const std::string_view shown = as_text(payload).substr(0, dead_letter_payload_max);
+  const bool hides_binary = !mapping.secrets.empty();
   std::size_t at = 0;
-  while (at < text.size()) {
-    const auto byte = static_cast<unsigned char>(text[at]);
-    if (byte < ' ' && json_space.find(text[at]) == std::string_view::npos) break;
+  while (at < shown.size()) {
+    const auto byte = static_cast<unsigned char>(shown[at]);
+    if (hides_binary && byte < ' ' && json_space.find(shown[at]) == std::string_view::npos) break;
     std::size_t end = at;
-    while (end < text.size() && is_name_character(text[end])) ++end;
-    const std::string_view word = text.substr(at, end - at);
-    // The HTTP input has turned a binary body into a field `base64`.
-    if (word == "base64" || fits_any(endings, word)) break;
+    while (end < shown.size() && is_name_character(shown[end])) ++end;
+    const std::string_view word = shown.substr(at, end - at);
+    if ((hides_binary && word == binary_field) || ends_with_secret(mapping, word)) break;
     at = std::max(end, at + 1);
   }
   return payload.first(at);
+}
+
+void find_asked_secrets(Mapping& mapping) {
+  for (TopicRule& rule : mapping.topics) {
+    std::vector<std::string> paths = message_fields(mapping, rule);
+    std::ranges::copy(event_fields(rule), std::back_inserter(paths));
+    for (const EventRule& event : rule.events) std::ranges::copy(event.unless, std::back_inserter(paths));
+    for (const std::string& path : paths) {
+      const std::vector<std::string> names = text::split(dotted_path(path), '.');
+      const std::size_t before = mapping.asked_secrets.size();
+      if (!path.starts_with("topic."))
+        std::ranges::copy_if(names, std::back_inserter(mapping.asked_secrets), text::is_common_secret);
+      if (mapping.asked_secrets.size() > before && names.size() > 1) mapping.asked_secrets.push_back(dotted_path(path));
+    }
+  }
+  for (TopicRule& rule : mapping.topics)
+    for (EventRule& event : rule.events) std::ranges::copy(mapping.asked_secrets, std::back_inserter(event.drop));
 }
 
 }  // namespace edgelog::agent

@@ -1,7 +1,10 @@
 #pragma once
-// Keeps what a mapping calls `secrets` out of events and dead letters. A secret is named by a pattern, in which `*`
-// stands for any text and `#` for a digit; the case of ASCII letters does not matter. A pattern that ends with a
-// colon names only fields, and no level of a topic. Pure.
+// Keeps secrets out of events and dead letters. Every mapping leaves out the fields of common/text/secrets.h, except
+// those that its rules name. What its `secrets` list names is left out in any case, also where it is a level of a
+// topic.
+//
+// In a pattern, `*` stands for any text and `#` for a digit; the case of ASCII letters does not matter. A pattern that
+// ends with a colon names only fields. Pure.
 #include <string>
 #include <string_view>
 #include <vector>
@@ -10,21 +13,30 @@
 
 namespace edgelog::agent {
 
-// Adds the names under which devices of any make send passwords, door codes, tokens and keys.
+class Mapping;
+
+// For `hide_secrets`: adds the common names to a mapping's list.
 void add_common_secrets(std::vector<std::string>& secrets);
+// Fills `asked_secrets`. One that only selects a rule or a device is read, but stays out of the event's other fields.
+void find_asked_secrets(Mapping& mapping);
 
 bool fits_any(const std::vector<std::string>& patterns, std::string_view text);
 
+// Whether the mapping leaves out a field of this name.
+bool is_secret(const Mapping& mapping, std::string_view field);
+bool any_is_secret(const Mapping& mapping, const std::vector<std::string>& fields);
 bool any_is_secret(const std::vector<std::string>& secrets, const std::vector<std::string>& names);
 
 // Whether a level of the topic is the name of a secret, so that the payload is its value.
 bool names_a_secret(const std::vector<std::string>& secrets, std::string_view topic);
 
 // True if `json` has such members, at any depth; `out` is then `json` without them. It need not be valid.
-bool remove_secrets(const std::vector<std::string>& secrets, std::string_view json, std::string& out);
+bool remove_secrets(const Mapping& mapping, std::string_view json, std::string& out);
+// The same for valid JSON that no rule has read. With a list of `secrets`, binary data in a field `base64` goes too.
+bool remove_unread_secrets(const Mapping& mapping, std::string_view json, std::string& out);
 
-// What a dead letter may show of a payload that could not be read: the part before the first name of a secret, and
-// before any binary data, in which a secret could not be found.
-Bytes before_secrets(const std::vector<std::string>& secrets, Bytes payload);
+// What may be shown of a payload that is no valid JSON: the part before the first name of a secret. With a list of
+// `secrets`, it also ends before binary data, in which a secret could not be found.
+Bytes before_secrets(const Mapping& mapping, Bytes payload);
 
 }  // namespace edgelog::agent

@@ -1,5 +1,6 @@
 #pragma once
-// Reads payloads whose text is not UTF-8, as terminals send the names of people. Pure.
+// The text of a device's message, which need not be UTF-8: terminals send people's names in their country's encoding.
+// Pure.
 #include <string>
 #include <string_view>
 
@@ -9,12 +10,13 @@ inline constexpr std::string_view expected_charset = R"(a character set such as 
 
 bool is_known_charset(const std::string& charset);
 
-// Converts `text` from `charset` to UTF-8. If it does not fit that either, its valid UTF-8 is kept and every other byte
-// is read as Latin-1, so that nothing is lost.
-std::string recoded(std::string_view text, const std::string& charset);
+// The payload as valid UTF-8, with U+FFFD for what does not fit, so that an alarm still gets through. The first of
+// these names its encoding: a byte-order mark, the `charset` of its input or mapping, the `label` of its transport, an
+// XML declaration. Without any, it is UTF-8. The result points into `payload` or `buffer`.
+std::string_view payload_text(std::string_view payload, const std::string& charset, std::string& buffer,
+                              std::string_view label = {});
 
-// As xml_as_json(). If the document is not in the encoding that it declares, and `charset` is not empty, it is recoded.
-std::string_view recoded_xml_as_json(std::string_view xml, const std::string& charset, std::string_view list,
-                                     std::string& json);
+// Whether such a text has lost a character.
+bool has_misfit(std::string_view text);
 
 }  // namespace edgelog::agent

@@ -2,6 +2,7 @@
 
 #include <expat.h>
 
+#include <algorithm>
 #include <map>
 #include <memory>
 #include <optional>
@@ -54,9 +55,8 @@ struct XmlElement {
 
 class XmlConverter {
  public:
-  // `encoding` overrides what the document declares; null: it does not.
-  XmlConverter(const char* encoding, std::string_view list, std::string& json)
-      : parser_(XML_ParserCreate(encoding), XML_ParserFree), list_(list), json_(json) {}
+  XmlConverter(std::string_view list, std::string& json)
+      : parser_(XML_ParserCreate("UTF-8"), XML_ParserFree), list_(list), json_(json) {}
 
   std::string_view convert(std::string_view xml) {
     if (!parser_) return "out of memory";
@@ -69,17 +69,9 @@ class XmlConverter {
     });
     XML_SetStartDoctypeDeclHandler(
         parser_.get(), [](void* self, const char*, const char*, const char*, int) { of(self).stop("XML with a DTD"); });
-    const auto note_encoding = [](void* self, const char* name, XML_Encoding*) -> int {
-      of(self).unknown_encoding_ = name;
-      return XML_STATUS_ERROR;
-    };
-    XML_SetUnknownEncodingHandler(parser_.get(), note_encoding, this);
     const bool valid = XML_Parse(parser_.get(), xml.data(), static_cast<int>(xml.size()), XML_TRUE) == XML_STATUS_OK;
     return valid || !refusal_.empty() ? refusal_ : not_xml;
   }
-
-  // What the document declared, if expat does not know it.
-  const std::string& unknown_encoding() const { return unknown_encoding_; }
 
  private:
   static XmlConverter& of(void* self) { return *static_cast<XmlConverter*>(self); }
@@ -120,7 +112,6 @@ class XmlConverter {
   std::string& json_;
   std::vector<XmlElement> open_;
   std::size_t nodes_ = 0;
-  std::string unknown_encoding_;
 };
 
 bool is_utf16_xml(std::string_view text) {
@@ -135,15 +126,25 @@ bool looks_like_xml(std::string_view text) { return is_utf16_xml(text) || trim_p
 std::string_view xml_as_json(std::string_view xml, std::string_view list, std::string& json) {
   json.clear();
   if (xml.size() > xml_bytes_max) return "too large";
-  if (!is_utf16_xml(xml)) xml = trim_payload(xml);
-  // Text that is valid UTF-8 is UTF-8: devices declare what they like, and the HTTP input may have converted it.
-  XmlConverter converter(is_utf8(xml) ? "UTF-8" : nullptr, list, json);
-  const std::string_view reason = converter.convert(xml);
-  if (converter.unknown_encoding().empty()) return reason;
-  auto encoding = text::Encoding::named(converter.unknown_encoding());
-  std::string utf8;
-  if (!encoding || encoding->decode(xml, utf8) != xml.size()) return "XML that is not in the encoding that it declares";
-  return XmlConverter("UTF-8", list, json).convert(utf8);
+  return XmlConverter(list, json).convert(trim_payload(xml));
+}
+
+std::string declared_xml_encoding(std::string_view xml) {
+  constexpr std::size_t declaration_bytes_max = 256;
+  const std::size_t begin = xml.find_first_not_of(json_space);
+  if (begin == std::string_view::npos || !xml.substr(begin).starts_with("<?xml")) return {};
+  xml = xml.substr(begin, declaration_bytes_max);
+  std::string declared;
+  const std::unique_ptr<XML_ParserStruct, void (*)(XML_Parser)> parser(XML_ParserCreate("UTF-8"), XML_ParserFree);
+  if (!parser) return {};
+  XML_SetUserData(parser.get(), &declared);
+  XML_SetXmlDeclHandler(parser.get(), [](void* name, const char*, const char* encoding, int) {
+    if (encoding != nullptr) *static_cast<std::string*>(name) = encoding;
+  });
+  XML_Parse(parser.get(), xml.data(), static_cast<int>(std::min(xml.find('>'), xml.size() - 1) + 1), XML_TRUE);
+  // .NET declares UTF-16 in any string, whichever way that is sent. This declaration could be read, so it is not.
+  const auto encoding = text::Encoding::named(declared);
+  return encoding && encoding->unit_bytes() == 1 ? declared : "";
 }
 
 }  // namespace edgelog::agent

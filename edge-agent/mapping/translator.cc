@@ -51,7 +51,7 @@ std::span<Translated> Translator::translate(std::string_view topic, std::span<co
   translate_missed_alarm();
   if (overflows()) {
     count_ = 0;
-    add_message({payloads.front().bytes, bytes_in_})
+    add_message({.bytes = payloads.front().bytes, .whole_bytes = bytes_in_, .converted = payloads.front().converted})
         .refuse(reason_too_large, fmt::format("(more than {} messages or {} bytes of events at once)",
                                               messages_per_delivery_max, message_bytes_max_ + list_growth_bytes_max));
   }
@@ -86,6 +86,8 @@ Translated& Translator::add_message(const Payload& payload) {
   message.reason = {};
   message.count = 0;
   message.payload = {payload.bytes, std::max(payload.whole_bytes, payload.bytes.size())};
+  message.payload.converted = payload.converted;
+  message.around.reset();
   message.numbered = message.snapshot = message.restarts = message.follows = message.heartbeat = message.detector =
       false;
   message.identity.reset();
@@ -120,7 +122,7 @@ void Translator::translate_one(const Payload& payload, bool retained) {
   if (reason == reason_too_large) return message.refuse(reason, size_fault(first_rule, message.payload));
   if (!reason.empty()) return message.refuse(reason);
   if (rule == nullptr) return message.refuse(reason_no_rule);
-  if (rule->ignore) return;
+  if (rule->ignore || (object_.bare && is_secret(*mapping_, object_.fields.front().name))) return;
   const bool plain_text = object_.bare && decoded_.empty() && object_.fields.front().kind == JsonKind::string &&
                           !trim_payload(as_text(payload.bytes)).starts_with('"');
   if (payload.json && plain_text) return message.refuse("not valid JSON");
@@ -167,6 +169,7 @@ void Translator::translate_missed_alarm() {
 void Translator::translate_list(const TopicRule& rule, const JsonField& list) {
   if (observer_ != nullptr) observer_->on_message(rule, object_);
   Envelope envelope(rule, object_, list);
+  const auto around = rule.sparkplug ? nullptr : std::make_shared<const AroundList>(around_list(object_, list));
   const auto elements = elements_of(envelope.list(), messages_per_delivery_max + 1);
   // The elements take the place of the payload's own message, unless that has a number to carry.
   const bool numbered = rule.sparkplug && mapping_->source.kind != SourceKind::plain;
@@ -176,6 +179,8 @@ void Translator::translate_list(const TopicRule& rule, const JsonField& list) {
     const std::string_view element = elements[position];
     Translated& message = add_message({{}, element.size()});
     message.follows = numbered;
+    message.around = around;
+    message.position = position;
     message.element = element.substr(0, dead_letter_payload_max);
     if (element.size() > message_bytes_max_) {
       message.refuse(reason_too_large,
@@ -237,41 +242,52 @@ void Translator::add_advice(Translated& message) const {
 // In a list that the input has read whole, the limit applies to each element.
 std::string_view Translator::decode_within_limit(const TopicRule*& rule, const Payload& payload) {
   if (payload.whole_bytes <= message_bytes_max_) {
-    const std::string_view reason = decode(rule, payload.bytes);
+    const std::string_view reason = decode(rule, payload);
     return decoded_.size() > message_bytes_max_ ? reason_too_large : reason;
   }
   const bool list = rule->takes_lists() && !rule->sparkplug && payload.whole_bytes == payload.bytes.size() &&
-                    decode(rule, payload.bytes).empty() && rule != nullptr &&
-                    list_of_messages(*rule, object_) != nullptr;
+                    decode(rule, payload).empty() && rule != nullptr && list_of_messages(*rule, object_) != nullptr;
   return list ? std::string_view() : reason_too_large;
 }
 
-std::string_view Translator::decode(const TopicRule*& rule, Bytes payload) {
+std::string_view Translator::text_of(const Payload& payload) {
+  const std::string_view text =
+      payload_text(as_text(payload.bytes), payload.converted ? "utf-8" : mapping_->charset, recoded_);
+  const bool may_have_misfit = payload.converted || text.data() == recoded_.data();
+  if (misfit_topic_.empty() && may_have_misfit && has_misfit(text)) misfit_topic_ = topic_;
+  return text;
+}
+
+std::string Translator::charset_advice() const {
+  if (misfit_topic_.empty()) return {};
+  return fmt::format(
+      "a message on {} is not {}, so some of its characters became U+FFFD; set `charset` on the input to the device's "
+      "encoding, such as \"windows-1252\" or \"gb18030\", with an input for each encoding",
+      misfit_topic_, mapping_->charset.empty() ? "UTF-8" : mapping_->charset);
+}
+
+std::string_view Translator::decode(const TopicRule*& rule, const Payload& payload) {
   if (rule->sparkplug) {
-    if (const auto reason = sparkplug_.decode(topic_, payload, decoded_); !reason.empty()) return reason;
+    if (const auto reason = sparkplug_.decode(topic_, payload.bytes, decoded_); !reason.empty()) return reason;
   } else if (rule->binary) {
-    decoded_ = binary_as_json(payload);
+    decoded_ = binary_as_json(payload.bytes);
   } else if (!rule->columns.empty()) {
-    if (!is_utf8(as_text(payload))) return "not valid UTF-8";
-    decoded_ = columns_as_json(*rule, as_text(payload));
+    decoded_ = columns_as_json(*rule, text_of(payload));
   } else {
-    return decode_json(rule, payload);
+    return decode_json(rule, text_of(payload));
   }
-  const bool had_secrets = remove_secrets(mapping_->secrets, decoded_, without_secrets_);
+  const bool had_secrets = remove_secrets(*mapping_, decoded_, without_secrets_);
   return parse_(as_bytes(had_secrets ? without_secrets_ : decoded_), object_);
 }
 
-std::string_view Translator::decode_json(const TopicRule*& rule, Bytes payload) {
-  if (rule->xml && looks_like_xml(as_text(payload))) {
-    const auto fault = recoded_xml_as_json(as_text(payload), mapping_->charset, rule->each, decoded_);
-    if (!fault.empty()) return fault;
-    payload = as_bytes(decoded_);
-  } else if (!mapping_->charset.empty() && !is_utf8(as_text(payload))) {
-    payload = as_bytes(recoded_ = recoded(as_text(payload), mapping_->charset));
+std::string_view Translator::decode_json(const TopicRule*& rule, std::string_view text) {
+  if (rule->xml && looks_like_xml(text)) {
+    if (const auto fault = xml_as_json(text, rule->each, decoded_); !fault.empty()) return fault;
+    text = decoded_;
   }
-  if (remove_secrets(mapping_->secrets, as_text(payload), without_secrets_)) payload = as_bytes(without_secrets_);
-  const std::string_view reason = parse_(payload, object_);
-  if (!reason.empty() || object_.bare) return decode_bare(*rule, trim_payload(as_text(payload)), reason);
+  if (remove_secrets(*mapping_, text, without_secrets_)) text = without_secrets_;
+  const std::string_view reason = parse_(as_bytes(text), object_);
+  if (!reason.empty() || object_.bare) return decode_bare(*rule, trim_payload(text), reason);
   if (!rule->bare.empty()) rule = mapping_->match(topic_, captures_);
   return {};
 }
@@ -288,7 +304,7 @@ std::string_view Translator::decode_bare(const TopicRule& rule, std::string_view
   const bool misread = parsed == nullptr ? !object : parsed->kind == JsonKind::null && text != "null";
   const bool is_text =
       keeps_text(rule) ? misread : !(object && rule.bare.empty()) && calls_it_a_string(rule, bare_name_);
-  if (!understood && is_text && !text.empty() && is_utf8(text) && decoded_.empty()) {
+  if (!understood && is_text && !text.empty() && decoded_.empty()) {
     append_json_string(decoded_, text);
     reason = parse_(as_bytes(decoded_), object_);
   }

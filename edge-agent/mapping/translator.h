@@ -12,6 +12,7 @@
 #include "edge-agent/mapping/device_models.h"
 #include "edge-agent/mapping/hubs/entities.h"
 #include "edge-agent/mapping/mapping.h"
+#include "edge-agent/mapping/mapping_lists.h"
 #include "edge-agent/mapping/sparkplug.h"
 
 namespace edgelog::agent {
@@ -33,17 +34,20 @@ struct Payload {
   std::size_t whole_bytes = 0;  // the true size, where `bytes` is only the beginning
   bool json = false;            // it claims to be JSON, so plain text is a fault and not a bare value
   std::string_view fault = {};  // why its input could not read it; it becomes a dead letter
+  bool converted = false;       // its input has turned it into UTF-8, so `charset` does not apply again
 };
 
 // One message: a payload, or one element of its list.
 struct Translated : Mapped {
   Payload payload;
-  std::string element;    // of a list: the beginning of its text, instead of payload.bytes
-  bool snapshot = false;  // ignored because it repeats a state
-  bool restarts = false;  // as in Taken
-  bool follows = false;   // it is a repeat if the message before it is one
-  bool detector = false;  // its device is one, and has a hub
-  std::string hub;        // through which its device speaks; empty: none
+  std::string element;                       // of a list: the beginning of its text, instead of payload.bytes
+  std::shared_ptr<const AroundList> around;  // of such an element; may be null
+  std::size_t position = 0;                  // in that list
+  bool snapshot = false;                     // ignored because it repeats a state
+  bool restarts = false;                     // as in Taken
+  bool follows = false;                      // it is a repeat if the message before it is one
+  bool detector = false;                     // its device is one, and has a hub
+  std::string hub;                           // through which its device speaks; empty: none
 
   Bytes source_bytes() const { return element.empty() ? payload.bytes : as_bytes(element); }
 };
@@ -84,6 +88,8 @@ class Translator {
   Entities& entities() { return *entities_; }
   const Entities& entities() const { return *entities_; }
   bool may_make_events(std::string_view topic);
+  // What to do about messages that did not fit their encoding. Empty: there was none.
+  std::string charset_advice() const;
 
  private:
   Translated& add_message(const Payload& payload);
@@ -101,9 +107,10 @@ class Translator {
   void add_advice(Translated& message) const;
   // These parse into object_, and return the reason for a refusal or an empty view. `rule` may become another, or null.
   std::string_view decode_within_limit(const TopicRule*& rule, const Payload& payload);
-  std::string_view decode(const TopicRule*& rule, Bytes payload);
-  std::string_view decode_json(const TopicRule*& rule, Bytes payload);
+  std::string_view decode(const TopicRule*& rule, const Payload& payload);
+  std::string_view decode_json(const TopicRule*& rule, std::string_view text);
   std::string_view decode_bare(const TopicRule& rule, std::string_view text, std::string_view reason);
+  std::string_view text_of(const Payload& payload);
   bool overflows() const;
   void release_parsed();
 
@@ -115,6 +122,7 @@ class Translator {
   Sparkplug sparkplug_;
   DeviceClasses classes_;
   DeviceModels models_;
+  std::string misfit_topic_;  // of the first message that did not fit its encoding
   std::unique_ptr<Entities> entities_ = std::make_unique<Entities>();
   // Of the delivery at hand. Kept between deliveries, so that strings keep their memory.
   std::string_view topic_;

@@ -31,7 +31,7 @@ struct FleetConfig {
   Duration flush_interval = seconds(1);
   std::size_t flush_records_max = 500;
   std::size_t flush_bytes_max = 512 << 10;  // of one batch, not compressed; below any max.message.bytes
-  std::size_t streams_max = 256;            // of one agent, which has no more; what is beyond is left out
+  std::size_t streams_max = 384;            // of one agent: 256, and reserved ones; what is beyond is left out
 };
 
 struct FleetMetrics {

@@ -9,7 +9,7 @@ namespace edgelog::gateway {
 namespace {
 
 constexpr std::size_t sites_max = 200'000;  // further ones go unanswered, and listen to the broadcast
-constexpr std::size_t site_streams_max = 256;
+constexpr std::size_t site_streams_max = 384;
 // A poll answers all who asked before it, and a broadcast reaches all who listen: the more there are, the rarer both.
 constexpr Duration pause_per_site = milliseconds(1), poll_pause_min = milliseconds(50), poll_pause_max = seconds(1);
 // An agent waits 12 s for a sign of life during an upload, and the poll takes some of that.

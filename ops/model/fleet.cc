@@ -11,7 +11,7 @@ namespace edgelog::ops {
 namespace {
 
 constexpr std::int64_t behind_after_ms = 30'000, clock_tolerance_ms = 300'000;
-constexpr std::size_t streams_max = 256;
+constexpr std::size_t streams_max = 384;
 
 std::string_view clock_state(bool trusted, std::int64_t ahead_ms) {
   if (!trusted) return "jumped";

@@ -40,6 +40,19 @@ class CommandLine(harness.TestCase):
             for complaint, words in zip(complaints, expected, strict=True):
                 self.assertIn(words, complaint)
 
+    def test_an_http_input_without_a_login_is_refused_unless_it_has_run_or_says_so(self):
+        def check(keys=''):
+            (self.folder / 'agent.toml').write_text(f'[[input]]\nkind = "http"\nlisten = "0.0.0.0:8080"\n{keys}')
+            command = [self.bin / 'edgelog-agent', '--config', 'agent.toml', '--id', 'a1', '--data', '.', '--check-config']
+            return subprocess.run(command, cwd=self.folder, capture_output=True, text=True, timeout=120, check=False)
+
+        refused = check()
+        self.assertEqual(refused.returncode, 2)
+        self.assertIn('set token_file', refused.stderr)
+        self.assertEqual([check(keys).returncode for keys in ('token = "t"', 'anonymous = true')], [0, 0])
+        (self.folder / 'mqtt-sessions.json').write_text('{"http": {"server": "http 0.0.0.0:8080", "filters": []}}')
+        self.assertEqual(check().returncode, 0)
+
     def test_an_agent_whose_input_cannot_listen_does_not_say_that_it_is_ready(self):
         port = self.enterContext(socket.create_server(('127.0.0.1', 0))).getsockname()[1]
         config = self.folder / 'agent.toml'

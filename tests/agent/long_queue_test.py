@@ -3,9 +3,9 @@
 Version 2.0.11 sends its whole queue at once, and falls behind with reading acknowledgements. A relay drops them from a
 fixed point on, so that the lag does not depend on the machine's speed."""
 
-import collections
 import contextlib
 import json
+import random
 import select
 import socket
 import threading
@@ -69,8 +69,8 @@ class LongQueue(Outage):
             device.send(*(device.publish(Message('events/cams/meter', f'{{"n":{n}}}', 1)) for n in numbers))
             device.reader.read(4 * len(numbers))
 
-    def check(self, interrupt):
-        self.publish(range(QUEUED))
+    def check(self, interrupt, numbers=range(QUEUED)):
+        self.publish(numbers)
         self.relay.arm()
         self.agent.start()
         self.wait(lambda: port_answers(self.input), 'the agent listens')
@@ -81,16 +81,20 @@ class LongQueue(Outage):
         self.publish([QUEUED])
 
         def read():
-            numbers = [
+            found = [
                 json.loads(line)['n'] for line in self.edgelog('consume', 'cams', '--from', 'start', '--values').splitlines()
             ]
-            return QUEUED in numbers and collections.Counter(numbers)
+            return QUEUED in found and found
 
-        counts = harness.until(read, 'the last event has arrived', 120, pause=1)
-        self.assertEqual((len(counts), counts.total()), (QUEUED + 1, QUEUED + 1))
+        stored = harness.until(read, 'the last event has arrived', 120, pause=1)
+        self.assertEqual((len(stored), stored == [*numbers, QUEUED]), (QUEUED + 1, True))
 
     def test_a_kill_doubles_nothing(self):
         self.check(lambda: (self.agent.kill(), self.agent.start()))
+
+    @pytest.mark.full
+    def test_a_kill_doubles_no_repeated_card(self):
+        self.check(lambda: (self.agent.kill(), self.agent.start()), random.Random(1).choices(range(40), k=QUEUED))
 
     @pytest.mark.full
     def test_a_broken_connection_doubles_nothing(self):

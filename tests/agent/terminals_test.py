@@ -75,7 +75,7 @@ class Posts(DeviceCase):
         events = self.await_events('doors', lambda found: 'last' in str(found), 'the last entry arrives')
         self.assertEqual(
             [(int(headers['edgelog.number']), value['person_name']) for _, value, headers in events[:-1]],
-            [(serial, 'Zoë' if serial in (7, 8, 9) else 'x') for serial in (*range(1, 10), 12)],
+            [(serial, 'Zo\ufffd' if serial in (7, 8, 9) else 'x') for serial in (*range(1, 10), 12)],
         )
         gaps = self.await_events('edgelog.gaps', bool, 'the skipped numbers are a gap')
         self.assertEqual(
@@ -102,8 +102,11 @@ class Posts(DeviceCase):
         self.start_input('charset = "gb18030"\nbase_topic = "east/doors"')
         name = '张三\u4e57'  # the last character ends with the byte of a backslash
         self.assertEqual(self.send(multipart(entry(1, name).encode('gbk')), path='/east/doors/lobby'), 200)
-        events = self.await_events('doors', bool, 'the entry arrives')
-        self.assertEqual([(key, value['person_name']) for key, value, _ in events], [('lobby/1/access', name)])
+        self.assertEqual(self.send(entry(2, '郑伟').encode('gbk'), path='/east/doors/lobby'), 200)  # valid UTF-8 too
+        events = self.await_events('doors', lambda found: len(found) == 2, 'the entries arrive')
+        self.assertEqual(
+            [(key, value['person_name']) for key, value, _ in events], [('lobby/1/access', one) for one in (name, '郑伟')]
+        )
 
     def test_heartbeats_do_not_defeat_a_metered_link(self):
         self.start_input(settings='link = "metered"')
@@ -114,8 +117,8 @@ class Posts(DeviceCase):
             'all but the first are left out',
         )
 
-    def test_json_hides_secrets_if_it_is_asked_to(self):
-        self.start_input('hide_secrets = true', 'json')
+    def test_json_hides_secrets(self):
+        self.start_input(mapping='json')
         self.assertEqual(self.send(json.dumps({'pin': 4, 'wifi': {'Password2': SECRET}}), path='/events/doors/ha1'), 200)
         self.assertEqual([value for _, value, _ in self.await_events('doors', bool, 'it arrives')], [{'pin': 4, 'wifi': {}}])
 

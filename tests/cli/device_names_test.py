@@ -53,7 +53,8 @@ class Names(unittest.TestCase):
         writer.writerows(
             {**row, 'given_name': '', 'given_room': 'Küche, "alt"'} for row in rows if row['device'] in ('TQ-1', 'door')
         )
-        load(edited.getvalue(), encoding='cp1252')
+        self.assertIn('--encoding', load(edited.getvalue(), encoding='cp1252', code=2).stderr)
+        load(edited.getvalue(), '--encoding', 'windows-1252', encoding='cp1252')
         room = 'Küche, "alt"'
         self.assertEqual(names(), before | {'ams/door': ('Front door', room), 'ams/TQ-1': ('', room), 'rtm/TQ-1': ('', room)})
 

@@ -24,7 +24,6 @@ BAD = {
     'empty': ('events/doors/bad', b'', ''),
     'only zeros': ('events/doors/bad', bytes(100), 'JSON'),
     'two documents': ('events/doors/bad', b'{"a":1}{"a":2}', 'JSON'),
-    'invalid UTF-8': ('events/doors/bad', b'{"a": "\xff\xfe\x80"}', 'UTF-8'),
     'cut UTF-8': ('events/doors/bad', b'{"a": "\xe2\x82', ''),
     'lone surrogate': ('events/doors/bad', b'{"a": "\\ud800"}', ''),
     'deep': ('events/doors/bad', b'{"a":' + b'[' * 3000 + b']' * 3000 + b'}', ''),
@@ -38,7 +37,7 @@ BAD = {
     'stream of gaps': ('events/edgelog.gaps/bad', b'{"a": 1}', 'stream'),
 }
 # No JSON object: taken as the field `value`.
-BARE = {b'hello': 'hello', b'[1, 2, 3]': ['1', '2', '3'], b'"21.5"': '21.5'}
+BARE = {b'hello': 'hello', b'[1, 2, 3]': ['1', '2', '3'], b'"21.5"': '21.5', b'caf\xe9': 'caf\ufffd'}
 # Taken, with a header that says how far the device's time is to be trusted.
 TIMES = {
     'far ahead': (b'{"time": 99999999999999, "v": 1}', 'ahead'),
@@ -52,7 +51,6 @@ TIMES = {
 LINES = {
     'cut off': b'{"stream": "doors", "device": "x", "a":',
     'no object': b'[1]',
-    'invalid UTF-8': b'{"stream": "doors", "device": "x", "a": "\xff"}',
     'no stream': b'{"device": "x"}',
     'stream of gaps': b'{"stream": "edgelog.gaps", "device": "x"}',
     'no device': b'{"stream": "doors"}',

@@ -55,8 +55,6 @@ inline std::vector<Saved> saved_in_every_way(const std::string& utf8) {
           {"byte-order mark", "\xef\xbb\xbf" + utf8, false},
           {"UTF-16 LE", as_utf16(utf8, true, true), false},
           {"UTF-16 BE", as_utf16(utf8, false, true), false},
-          {"UTF-16 LE without a mark", as_utf16(utf8, true, false), false},
-          {"UTF-16 BE without a mark", as_utf16(utf8, false, false), false},
           {"Windows-1252", as_latin1(utf8), true},
           {"CRLF", replaced(utf8, "\n", "\r\n"), false},
           {"CR", replaced(utf8, "\n", "\r"), false},

@@ -83,7 +83,7 @@ Status EventFile::read_flags() {
 // Another encoding would cost every row with an accent, so it stops the import.
 Status EventFile::note_fault(const Error& error) {
   if (error.code != Code::invalid) return error;
-  if (!encoding_ && error.what.ends_with(csv::encoding_advice)) return with_own_advice(error);
+  if (error.what.ends_with(csv::encoding_advice)) return with_own_advice(error);
   ++found_.unusable;
   if (found_.faults.size() < Findings::faults_shown_max) found_.faults.push_back(with_own_advice(error).what);
   return Ok{};

@@ -53,6 +53,7 @@ HttpInputOptions read_http_options(const config::Table& table, http::Login login
   options.keep_files = table.choice("files", "skip", {"skip", "keep"}) == "keep";
   options.keep_query = table.choice("query", "skip", {"skip", "keep"}) == "keep";
   options.accept_get = table.boolean("accept_get", false);
+  options.anonymous = table.boolean("anonymous", false);
   return options;
 }
 

@@ -16,6 +16,7 @@ struct HttpInputOptions {
   bool keep_files = false;  // of a multipart body
   bool keep_query = false;  // beside a body
   bool accept_get = false;
+  bool anonymous = false;  // Its owner wants it open beyond loopback without a login.
 };
 
 // `login`: user and password, which every kind of input reads alike. Mistakes go to the table.

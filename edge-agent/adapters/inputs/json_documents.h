@@ -32,6 +32,7 @@ class JsonDocuments {
 
   // The lines, without blank ones, whose documents have all been returned.
   std::uint64_t lines_done() const { return state_ == State::between ? filled_lines_ : document_.lines_before; }
+  bool has_mark() const { return decoder_.has_mark(); }  // The documents are then UTF-8, whatever the input has set.
   // After the last document: the stream ended inside an array.
   bool cut_off() const { return in_array_; }
 

@@ -21,8 +21,8 @@ void LineFeed::advise(const JsonDocument& document) const {
   lines.end();
   for (text::Line line; lines.next(line);)
     if (line.column > 0) {
-      LOG(warning, "{}:{}:{}: {}; save the file as UTF-8", input, document.line + line.number - 1, line.column,
-          line.fault);
+      LOG(warning, "{}:{}:{}: {}; save the file as UTF-8, or set the input's `charset`", input,
+          document.line + line.number - 1, line.column, line.fault);
       return;
     }
   if (!document.text.starts_with('{'))
@@ -37,7 +37,11 @@ void LineFeed::advise(const JsonDocument& document) const {
 
 bool LineFeed::deliver(const JsonDocument& document) {
   intake_.set_line(document.line);
-  const Outcome outcome = intake_.deliver(line_topic, as_bytes(document.text), false, document.bytes);
+  Payload payload{.bytes = as_bytes(document.text), .whole_bytes = document.bytes, .converted = documents_.has_mark()};
+  const bool must_be_utf8 = is_file_ && (payload.converted || intake_.mapping().charset.empty());
+  if (must_be_utf8 && document.bytes == document.text.size() && !is_utf8(document.text))
+    payload.fault = "not valid UTF-8";
+  const Outcome outcome = intake_.deliver_payload(line_topic, payload, false);
   if (outcome == Outcome::blocked || outcome == Outcome::later) return false;
   tally_ += intake_.tally();
   if (intake_.refusal().empty()) return true;

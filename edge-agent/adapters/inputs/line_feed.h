@@ -16,6 +16,9 @@ class LineFeed {
   explicit LineFeed(Intake& intake, bool interactive = false)
       : intake_(intake), documents_(intake.options().message_bytes_max, interactive) {}
 
+  // A file can be read again, so what is not UTF-8 in it is refused, unless its input names a `charset`.
+  void set_is_file(bool is_file) { is_file_ = is_file; }
+
   // Bytes as they arrive; while !idle(), none may follow.
   void feed(std::string_view bytes);
   // Continues where the driver took no more. True if everything that was fed is done.
@@ -36,7 +39,7 @@ class LineFeed {
   Intake& intake_;
   JsonDocuments documents_;
   const JsonDocument* waiting_ = nullptr;  // for room in the log
-  bool ended_ = false, finished_ = false;
+  bool is_file_ = false, ended_ = false, finished_ = false;
   std::uint64_t lines_ = 0;
   Tally tally_;
   std::string last_refusal_;

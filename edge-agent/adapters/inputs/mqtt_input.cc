@@ -85,6 +85,7 @@ void MqttInput::restore(const InputRows& rows) {
   InputNotes place;
   place.apply(place_);
   copies_.restore(place.find("copies"));
+  doubles_ = Doubles::decoded(place.find("doubles"));
   if (notes_.find(identity_) != nullptr) restore_absence(place, last_known_alive(input_coverage.find("record")));
 }
 
@@ -100,6 +101,7 @@ std::vector<std::string> MqttInput::notes() const {
         fmt::format("messages may be stored twice: equal ones in a row fit the filters {}, and {} has no subscription "
                     "identifiers; set `filters` that do not overlap",
                     copies_.doubted_filters(), address_));
+  if (doubles_.count > 0) all.push_back(doubles_note());
   return all;
 }
 
@@ -195,6 +197,7 @@ void MqttInput::follow_announced() {
 }
 
 void MqttInput::stop() {
+  stop_holding();
   // Only with the second SUBSCRIBE is the answer known to come behind the snapshots.
   if (session_.tells_retained()) snapshots_ended();
   stopping_ = true;
@@ -211,6 +214,7 @@ void MqttInput::tend() {
   }
   follow_announced();
   if (session_.ready() && !session_.blocked()) queue_age_.review(io::boottime_now(), session_.unacknowledged());
+  review_resends(io::boottime_now());
   review_absence(io::boottime_now());
   if (stopping_ && all_acknowledged()) link_.leave();
 }
@@ -257,8 +261,8 @@ void MqttInput::forget_lost_session() {
   if (is_untouched && session_.accepted() && !session_.kept()) packets_.forget();
 }
 
-void MqttInput::received() {
-  forget_lost_session();
+void MqttInput::commit_taken() {
+  count_doubles();
   if (auto change = packets_.take_change())
     driver_.keep_notes({packets_name_, std::move(change->entries), change->replaces});
   note_place();
@@ -266,6 +270,11 @@ void MqttInput::received() {
   if (!session_.subscribing()) snapshots_.clear();
   follow_announced();
   driver_.settle();
+}
+
+void MqttInput::received() {
+  forget_lost_session();
+  commit_taken();
   const Instant now = io::boottime_now(), before = std::exchange(received_at_, now);
   if (session_.accepted() && !std::exchange(has_session_, true)) {
     queue_.waited(away_since_, now);
@@ -274,36 +283,34 @@ void MqttInput::received() {
   waits_for_commit_ = driver_.core().is_busy();
   if (session_.blocked()) queue_.waited(before, now);
   queue_.received(now, std::exchange(arrived_, 0));
-  if (session_.last_message() == asked_) return;
-  asked_ = session_.last_message();
+  ask_when_durable();
+}
+
+void MqttInput::ask_when_durable() {
+  const std::uint64_t taken = held_.messages.empty() ? session_.last_message() : held_.after;
+  if (taken == asked_) return;
+  asked_ = taken;
   if (window_.is_full(session_.unacknowledged())) driver_.hurry();
   driver_.when_durable(*this, asked_);
 }
 
 // What cannot be taken now stays in the connection, and behind that at the server.
-bool MqttInput::message(const mqtt::Publish& packet, std::size_t payload_bytes) {
+bool MqttInput::deal_with(const mqtt::Publish& packet, std::size_t payload_bytes) {
   // Test messages are all equal, and a second one does no harm.
   const bool is_copy = copies_.is_copy(packet) && !is_test(packet.topic, as_text(packet.payload));
   if (stopping_ && !is_copy) return false;
-  forget_lost_session();
   if (!has_session_) queue_age_.waited(away_since_.value_or(received_at_), io::boottime_now());
   // An old snapshot was not published just now, so it has no copies. The intake still notes that the server retains it.
   const bool is_old =
       is_snapshot(packet) && intake_.is_old_snapshot(packet.topic, packet.payload, subscriptions_digest());
-  const bool may_come_again = packet.qos != mqtt::Qos::at_most_once && options_.session_expiry.value() > 0;
-  const std::uint64_t content = may_come_again ? mqtt::digest_of(packet.topic, packet.payload) : 0;
-  const StoredPackets::Packet mark{packet.id, static_cast<std::uint32_t>(content), packet.duplicate};
-  if (may_come_again) driver_.hold_commits(true);  // until received() has put the packet ids beside the events
-  const bool is_repeat = may_come_again && packets_.has(mark);
+  const bool is_noted = may_come_again(packet);
+  const StoredPackets::Packet mark = is_noted ? mark_of(packet) : StoredPackets::Packet{};
+  if (is_noted) driver_.hold_commits(true);  // until commit_taken() has put the packet ids beside the events
+  const bool is_repeat = is_noted && packets_.has(mark);
   if (is_repeat || !is_copy) was_stored_ = is_repeat;
   if (!is_repeat && !(is_old ? take_old_snapshot(packet, payload_bytes) : is_copy || take(packet, payload_bytes)))
     return false;
-  if (may_come_again) packets_.passed(mark, was_stored_);
-  if (may_come_again && was_stored_ && packets_.is_in_doubt() && !std::exchange(warned_of_resends_, true))
-    LOG(warning,
-        "input {}: messages may be stored twice: {} seems to resend from more than {} messages back, and their "
-        "payloads do not tell them from new ones; upgrade that server (Mosquitto 2.0.11 does so, 2.0.20 does not)",
-        name_, address_, unacknowledged_max);
+  if (is_noted) packets_.passed(mark, was_stored_);
   if (is_copy || !is_old) copies_.passed(packet);
   if (!is_copy && !is_old && packet.qos != mqtt::Qos::at_most_once) last_acknowledged_was_stored_ = was_stored_;
   queue_age_.received();
@@ -535,6 +542,7 @@ void MqttInput::ended(const std::string& why) {
       confirm_from_ = now + confirmation_pause_;
     }
   }
+  stop_holding();
   packets_.disconnected();
   warned_of_resends_ = false;
   restart_.doubt();

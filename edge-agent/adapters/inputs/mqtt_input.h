@@ -11,6 +11,7 @@
 
 #include "common/base/metrics.h"
 #include "common/mqtt/io/session_link.h"
+#include "edge-agent/adapters/inputs/held_resends.h"
 #include "edge-agent/adapters/inputs/message_copies.h"
 #include "edge-agent/adapters/inputs/queue_age.h"
 #include "edge-agent/adapters/inputs/restart_check.h"
@@ -26,7 +27,7 @@ namespace edgelog::agent {
 struct MqttInputOptions {
   io::MqttOptions server;
   std::vector<std::string> filters;  // empty: those of the mapping
-  Duration session_expiry = seconds(86'400);
+  Duration session_expiry = seconds(mqtt::never_expires);
 };
 
 class MqttInput : public Inlet {
@@ -75,7 +76,9 @@ class MqttInput : public Inlet {
   bool renews_window();
   void forget_lost_session();
   void received();
-  bool message(const mqtt::Publish& packet, std::size_t payload_bytes);
+  void commit_taken();
+  void ask_when_durable();
+  bool deal_with(const mqtt::Publish& packet, std::size_t payload_bytes);
   bool take(const mqtt::Publish& packet, std::size_t payload_bytes);
   bool is_snapshot(const mqtt::Publish& packet) const;
   bool take_old_snapshot(const mqtt::Publish& packet, std::size_t payload_bytes);
@@ -92,6 +95,24 @@ class MqttInput : public Inlet {
   void evaluate_test();
   void ended(const std::string& why);
   void say(const std::string& problem);
+  // mqtt_input_resends.cc
+  // Messages that may have been stored twice, and when.
+  struct Doubles {
+    std::int64_t count = 0;
+    WallMillis from{}, until{};
+
+    std::string encoded() const;
+    static Doubles decoded(std::string_view note);
+  };
+  bool may_come_again(const mqtt::Publish& packet) const;
+  static StoredPackets::Packet mark_of(const mqtt::Publish& packet);
+  bool message(const mqtt::Publish& packet, std::size_t payload_bytes);
+  bool hold(const mqtt::Publish& packet, std::size_t payload_bytes);
+  bool release_held();
+  void stop_holding();
+  void review_resends(Instant now);
+  void count_doubles();
+  std::string doubles_note() const;
   // mqtt_input_absence.cc
   void restore_absence(const InputNotes& place, WallMillis alive);
   void date_absence(Instant now);
@@ -131,6 +152,8 @@ class MqttInput : public Inlet {
   Instant tested_at_{};
   AnnouncedEntities::Topics announced_filters_;  // with a wildcard
   StoredPackets packets_;
+  HeldResends held_;
+  Doubles doubles_;
   const std::string packets_name_ = identity_ + "/packets";
   bool last_acknowledged_was_stored_ = true;
   bool was_stored_ = false;              // the last message that was no copy

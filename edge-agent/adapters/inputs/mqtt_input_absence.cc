@@ -87,6 +87,7 @@ void MqttInput::note_place() {
     place += InputNotes::entry("copies", awaited);
   if (read_until_.value() > 0 && (stopping_ || is_behind()))
     place += InputNotes::entry("read", std::to_string(read_until_.value()));
+  if (doubles_.count > 0) place += InputNotes::entry("doubles", doubles_.encoded());
   if (stopping_) place += InputNotes::entry("qos", least_qos_.empty() ? former_qos_ : least_qos_);
   if (place == place_) return;
   place_ = place;

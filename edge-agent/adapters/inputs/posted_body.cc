@@ -22,14 +22,13 @@ constexpr std::string_view form_media_type = "application/x-www-form-urlencoded"
 
 bool looks_like_json(std::string_view text) { return trim_payload(text).substr(0, 1).find_first_of("{[\x1e") == 0; }
 
-bool is_utf16(std::string_view text) { return text.starts_with("\xff\xfe") || text.starts_with("\xfe\xff"); }
-
 bool is_file(std::string_view type, std::string_view content) {
   if (type.starts_with("image/") || type.starts_with("video/") || type.starts_with("audio/") ||
       type == "application/octet-stream" || type == "application/pdf")
     return true;
-  const bool text = type.starts_with("text/") || type.find("json") != std::string_view::npos || type.ends_with("xml");
-  if (text || is_utf8(content) || is_utf16(content) || looks_like_json(content)) return false;
+  const bool is_text =
+      type.starts_with("text/") || type.find("json") != std::string_view::npos || type.ends_with("xml");
+  if (is_text || is_utf8(content) || text::mark_of(content) != nullptr || looks_like_json(content)) return false;
   if (!type.empty() && type != form_media_type) return true;
   // These two types say nothing. Text in another charset has no NUL, and gzip is JSON that lacks its Content-Encoding.
   return trim_payload(content).find('\0') != std::string_view::npos && !content.starts_with("\x1f\x8b");
@@ -95,11 +94,9 @@ void append_file(std::string& json, const BodyPart& file, bool whole) {
 }
 
 // Every value is a string, so that 007 stays 007. A name that comes several times gets a list.
-Result<std::string> members_of_form(const FormFields& fields) {
+std::string members_of_form(const FormFields& fields) {
   std::string json;
   for (auto field = fields.begin(); field != fields.end(); ++field) {
-    if (!is_utf8(field->first) || !is_utf8(field->second))
-      return Error{Code::invalid, "a form field is not UTF-8; name its charset in Content-Type"};
     const auto same = [&](const auto& other) { return other.first == field->first; };
     if (std::any_of(fields.begin(), field, same)) continue;
     const bool list = std::any_of(field + 1, fields.end(), same);
@@ -115,7 +112,15 @@ Result<std::string> members_of_form(const FormFields& fields) {
 }  // namespace
 
 Status PostedBody::read(const http::Request& request) {
+  const TopicRule* rule = options_.rule;
+  if (request.method == "GET" && announces_body(request))
+    return Error{Code::invalid, "a GET request has a body; send it with POST"};
+  if (rule == nullptr || rule->binary || rule->sparkplug || !rule->columns.empty()) {
+    add(request.body);
+    return Ok{};
+  }
   TRY(read_request(request));
+  for (Payload& payload : payloads_) payload.converted = true;
   if (too_large_bytes_ > 0)
     for (Payload& payload : payloads_) payload.whole_bytes = std::max(too_large_bytes_, payload.bytes.size() + 1);
   return Ok{};
@@ -132,13 +137,7 @@ bool PostedBody::exceeds_limit(std::size_t json_bytes) {
 
 Status PostedBody::read_request(const http::Request& request) {
   const std::string_view body = request.body, content_type = request.header("content-type");
-  const TopicRule* rule = options_.rule;
   const bool get = request.method == "GET";
-  if (get && announces_body(request)) return Error{Code::invalid, "a GET request has a body; send it with POST"};
-  if (rule == nullptr || rule->binary || rule->sparkplug || !rule->columns.empty()) {
-    add(body);
-    return Ok{};
-  }
   if (body.empty() && (get || !request.raw_query.empty())) return read_fields(request.raw_query, content_type);
   TRY(read_body(body, content_type));
   const bool with_query = options_.keep_query && !request.raw_query.empty() && !payloads_.empty();
@@ -157,16 +156,17 @@ Status PostedBody::read_body(std::string_view body, std::string_view content_typ
   if (const std::string_view boundary = boundary_in(body); !boundary.empty()) return read_parts(body, boundary);
   if (type.starts_with("multipart/") && !is_document)
     return read_parts(body, header_parameter(content_type, "boundary"));
-  if (looks_like_json(body) && !options_.charset.empty()) body = in_utf8(body, content_type);
-  if (options_.rule->xml && looks_like_xml(body)) return read_xml(in_utf8(body, content_type));
-  if (is_file(type, body) && !(looks_like_json(body) && is_utf8(body))) {
+  const bool may_be_file = is_file(type, body);
+  if (!may_be_file && type == form_media_type && is_form(body)) return read_fields(trim_payload(body), content_type);
+  const std::string_view text = may_be_file && !is_document ? "" : in_utf8(body, content_type);
+  if (options_.rule->xml && looks_like_xml(text)) return read_xml(text);
+  if (may_be_file && !(looks_like_json(text) && (!has_misfit(text) || is_one_value(trim_payload(text))))) {
     const BodyPart file{{}, {}, type == form_media_type ? "" : content_type, body};
     append_file(texts_.emplace_back(), file, !exceeds_limit(bytes_in_json(file)));
     add(texts_.back());
     return Ok{};
   }
-  if (type == form_media_type && is_form(body)) return read_fields(trim_payload(body), content_type);
-  TRY(read_json(in_utf8(body, content_type)));
+  TRY(read_json(text));
   if (type.find("json") != std::string::npos)
     for (Payload& payload : payloads_) payload.json = true;
   return Ok{};
@@ -177,23 +177,17 @@ bool PostedBody::is_form(std::string_view body) const {
   const std::string_view text = trim_payload(body);
   const std::size_t equals = text.find('=');
   if (equals == std::string_view::npos || looks_like_json(text) || text.find_first_of("<\"") == 0) return false;
-  if (is_utf16(text) || text.find('\0') != std::string_view::npos) return false;
+  if (text.find('\0') != std::string_view::npos) return false;
   const bool only_padding = text.find_first_not_of('=', equals) == std::string_view::npos;
   return !only_padding || (options_.rule->bare.empty() && !calls_it_a_string(*options_.rule, "value"));
 }
 
-// Text that is not in the charset that it names is read in the input's. Without one it stays as it is, and is refused
-// later. XML and UTF-16 name their own encoding.
+// Each text passes here once.
 std::string_view PostedBody::in_utf8(std::string_view text, std::string_view content_type) {
-  const std::string charset(header_parameter(content_type, "charset"));
-  if ((charset.empty() && options_.charset.empty()) || is_utf8(text)) return text;
-  if (!charset.empty()) {
-    auto encoding = text::Encoding::named(charset);
-    std::string converted;
-    if (encoding && encoding->decode(text, converted) == text.size()) return keep(std::move(converted));
-  }
-  if (options_.charset.empty() || is_utf16(text) || (options_.rule->xml && looks_like_xml(text))) return text;
-  return keep(recoded(text, options_.charset));
+  std::string converted;
+  const std::string_view utf8 =
+      payload_text(text, options_.charset, converted, header_parameter(content_type, "charset"));
+  return utf8.data() == text.data() ? text : keep(std::move(converted));
 }
 
 Status PostedBody::read_fields(std::string_view text, std::string_view content_type) {
@@ -219,19 +213,19 @@ Status PostedBody::read_parts(std::string_view body, std::string_view boundary) 
   const auto add_field = [&](const BodyPart& part) {
     const bool too_large = exceeds_limit(field_bytes += part.name.size() + part.content.size());
     if (too_large && !fields.empty()) return;
-    fields.emplace_back(part.name.empty() ? "value"
-                        : too_large       ? beginning_of(part.name)
-                                          : part.name,
+    fields.emplace_back(part.name.empty() ? "value" : in_utf8(too_large ? beginning_of(part.name) : part.name, {}),
                         in_utf8(too_large ? beginning_of(part.content) : part.content, part.content_type));
   };
-  for (BodyPart part : *parts) {
-    if (looks_like_json(part.content) && !options_.charset.empty())
-      part.content = in_utf8(part.content, part.content_type);
+  for (const BodyPart& part : *parts) {
     const std::string type = media_type(part.content_type);
-    if (options_.rule->xml && looks_like_xml(part.content) && !type.starts_with("image/"))
-      TRY(read_xml(in_utf8(part.content, part.content_type)));
-    else if (is_json_part(part))
-      TRY(read_json(in_utf8(part.content, part.content_type)));
+    const bool is_xml = options_.rule->xml && looks_like_xml(part.content) && !type.starts_with("image/");
+    BodyPart document = part;
+    if (is_xml || looks_like_json(part.content) || is_json_part(part))
+      document.content = in_utf8(part.content, part.content_type);
+    if (is_xml)
+      TRY(read_xml(document.content));
+    else if (is_json_part(document))
+      TRY(read_json(document.content));
     else if (type.ends_with("xml") || (part.filename.empty() && !is_file(type, part.content)))
       add_field(part);
     else
@@ -264,12 +258,11 @@ Status PostedBody::add_fields(FormFields fields, std::span<const BodyPart> files
   const std::string files_name = free_name("files");
   if (!files.empty()) taken.insert(files_name);
   for (auto& field : fields) field.first = free_name(field.first);
-  auto members = members_of_form(fields);
-  if (!members) return std::move(members).error();
-  if (files.empty()) return add_members(*members);
-  *members += fmt::format("{}\"{}\":[", members->empty() ? "" : ",", files_name);
-  for (const BodyPart& file : files) append_file(*members += members->ends_with('[') ? "" : ",", file, whole);
-  return add_members(*members += ']');
+  std::string members = members_of_form(fields);
+  if (files.empty()) return add_members(members);
+  members += fmt::format("{}\"{}\":[", members.empty() ? "" : ",", files_name);
+  for (const BodyPart& file : files) append_file(members += members.ends_with('[') ? "" : ",", file, whole);
+  return add_members(members += ']');
 }
 
 // Adds them to every message so far; without any, they make one.
@@ -297,7 +290,7 @@ std::string PostedBody::as_object(const Payload& payload) const {
   const std::string_view text = trim_payload(as_text(payload.bytes));
   const TopicRule& rule = *options_.rule;
   const bool json = is_one_value(text) || is_json_number(text) || text == "true" || text == "false" || text == "null";
-  if (text.empty() || !is_utf8(text) || (payload.json && !json)) return {};
+  if (text.empty() || (payload.json && !json)) return {};
   const std::string& list = rule.each.empty() ? rule.inside : rule.each;
   std::string object = "{";
   append_json_string(object, text.starts_with('[') && rule.takes_lists() && !list.empty() ? list : "value");
@@ -313,8 +306,7 @@ std::string PostedBody::as_object(const Payload& payload) const {
 Status PostedBody::read_xml(std::string_view text) {
   if (text.size() <= options_.message_bytes_max) {
     std::string json;
-    if (const std::string_view reason = recoded_xml_as_json(text, options_.charset, options_.rule->each, json);
-        !reason.empty())
+    if (const std::string_view reason = xml_as_json(text, options_.rule->each, json); !reason.empty())
       return Error{Code::invalid, std::string(reason)};
     text = keep(std::move(json));
   }
@@ -323,7 +315,6 @@ Status PostedBody::read_xml(std::string_view text) {
 }
 
 Status PostedBody::read_json(std::string_view text) {
-  if (is_utf16(text)) return split(text);
   const std::string_view value = trim_payload(text);
   if (looks_like_json(value) && !is_one_value(value)) return split(text);
   if (!value.starts_with('[') || !value.ends_with(']') || !holds_objects(value) || options_.rule->takes_lists()) {

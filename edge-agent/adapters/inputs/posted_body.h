@@ -19,7 +19,7 @@ class PostedBody {
     bool keep_files = false;
     const TopicRule* rule = nullptr;  // of the request's path, if it has one
     bool keep_query = false;
-    std::string charset = {};  // of text that is not UTF-8 and names no other charset; see Mapping
+    std::string charset = {};  // the mapping's
   };
   explicit PostedBody(Options options) : options_(std::move(options)) {}
   PostedBody(const PostedBody&) = delete;

@@ -46,6 +46,10 @@ const SessionNote* SessionNotes::find(const std::string& input) const {
   return found == notes_.end() ? nullptr : &found->second;
 }
 
+bool SessionNotes::knows_address(const std::string& address) const {
+  return std::ranges::any_of(notes_, [&](const auto& entry) { return entry.second.server == address; });
+}
+
 void SessionNotes::put(const std::string& input, SessionNote note) {
   SessionNote& mine = notes_[input];
   if (mine.server == note.server && mine.filters == note.filters && mine.dropped == note.dropped &&

@@ -33,6 +33,9 @@ class SessionNotes {
   // For an input that is no other's heir.
   std::string identity_of(const std::string& name);
 
+  // Whether an input has run at this address.
+  bool knows_address(const std::string& address) const;
+
   // These take an identity. Null: there was no session of this input.
   const SessionNote* find(const std::string& input) const;
   void put(const std::string& input, SessionNote note);  // writes the file where something changed

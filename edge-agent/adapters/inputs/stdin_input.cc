@@ -3,6 +3,7 @@
 #include <fmt/format.h>
 #include <poll.h>
 #include <pthread.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
 #include <cerrno>
@@ -83,6 +84,8 @@ StdinInput::StdinInput(io::Loop& loop, Intake& intake, Driver& driver, std::func
       feed_(intake),
       reader_(std::make_shared<Reader>()) {
   reader_->input = this;
+  struct stat about{};
+  feed_.set_is_file(fstat(STDIN_FILENO, &about) == 0 && S_ISREG(about.st_mode));
   driver_.add_input(intake_.options().identity, *this);
 }
 

@@ -164,6 +164,11 @@ Status LogApply::perform(const PutStream& op) {
   TRY(delete_state(kind(StateKind::spans), op.row.id, number, INT64_MAX));
   return put_state(kind(StateKind::stream), op.row.id, 0, rows.stream);
 }
+Status LogApply::perform(const DeleteStream& op) {
+  for (const StateKind rows : {StateKind::stream, StateKind::spans, StateKind::origin, StateKind::producer})
+    TRY(delete_state(kind(rows), op.stream, INT64_MIN, INT64_MAX));
+  return Ok{};
+}
 Status LogApply::perform(const PutOrigin& op) {
   return put_state(kind(StateKind::origin), op.row.stream, op.row.origin.value(), encode_row(op.row));
 }

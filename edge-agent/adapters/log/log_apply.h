@@ -36,6 +36,7 @@ class LogApply {
   Status perform_all(const CommitWork& work);
   Status perform(const PutMeta&);
   Status perform(const PutStream&);
+  Status perform(const DeleteStream&);
   Status perform(const PutOrigin&);
   Status perform(const DeleteOrigin&);
   Status perform(const PutProducer&);

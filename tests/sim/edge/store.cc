@@ -44,6 +44,14 @@ struct Applying {
 
   void operator()(const PutMeta& op) { store.meta_ = op.row; }
   void operator()(const PutStream& op) { store.streams_[op.row.id] = op.row; }
+  void operator()(const DeleteStream& op) {
+    const auto is_its = [&](const auto& row) { return row.first.first == op.stream; };
+    if (std::ranges::any_of(store.batches_, is_its) || std::ranges::any_of(store.events_, is_its))
+      broken("a stream goes with its events");
+    store.streams_.erase(op.stream);
+    std::erase_if(store.origins_, is_its);
+    std::erase_if(store.producers_, is_its);
+  }
   void operator()(const PutOrigin& op) {
     const auto old = store.origins_.find({op.row.stream, op.row.origin});
     if (old != store.origins_.end() && old->second.producer != op.row.producer)

@@ -263,7 +263,8 @@ TEST(Streams, DevicesThatNameManyCrowdNobodyOut) {
   b.open();
   int made = 0;
   for (int i = 0; i < 20; ++i) made += b.core->stream("junk-" + std::to_string(i)) ? 1 : 0;
-  EXPECT_EQ(made, 7);
+  EXPECT_EQ(made, 5);
+  EXPECT_TRUE(b.core->stream("alarms"));
   EXPECT_TRUE(b.core->stream("doors"));
   EXPECT_TRUE(b.core->stream("edgelog.dead-letters"));
   EXPECT_FALSE(b.core->stream("one-more"));

@@ -37,7 +37,7 @@ TEST_F(FolderTest, TheTableIsReadAsSpreadsheetsSaveIt) {
        {std::string("agent,bundle,hub,town\na1,b,h,K\u00f6ln"),
         std::string("\xef\xbb\xbf"
                     "Agent;Bundle;Hub;Town\r\na1;b;h;K\u00f6ln\r\n;;;\r\n"),
-        std::string("sep=;\r\nagent;bundle;hub;town\r\n\"a1\";b; h ;K\xf6ln\r\n"),
+        std::string("sep=;\r\nagent;bundle;hub;town\r\n\"a1\";b; h ;K\u00f6ln\r\n"),
         std::string("Our sites,,,,\n,,,,\ntown,hub,agent ,bundle,\nK\u00f6ln,h,a1,b,\n"), utf16}) {
     write("sites.csv", text);
     const auto sites = read_fleet_folder(path);
@@ -46,6 +46,8 @@ TEST_F(FolderTest, TheTableIsReadAsSpreadsheetsSaveIt) {
     EXPECT_EQ(sites->front().row.agent, "a1");
     EXPECT_EQ(sites->front().row.labels, (fleet::Labels{{"bundle", "b"}, {"hub", "h"}, {"town", "K\u00f6ln"}}));
   }
+  write("sites.csv", "agent,bundle,hub,town\na1,b,h,K\xf6ln\n");
+  EXPECT_THAT(read_fleet_folder(path).error().what, testing::EndsWith("is not UTF-8; save the file as UTF-8"));
 }
 
 TEST_F(FolderTest, OnlyWhatABundleUsesChangesItsDigest) {

@@ -310,13 +310,20 @@ TEST(Table, BadFilesGiveErrorsAndNoCrash) {
   EXPECT_FALSE(Document::from_text(std::string(17 << 20, ' '), "big.toml"));
 }
 
+TEST(Table, AnUpgradeStillReadsSettingsInUtf16WithoutAMark) {
+  for (const bool little : {true, false}) {
+    const auto document = Document::from_text(as_utf16("name = \"Büro\"\n", little, false), "a.toml");
+    ASSERT_TRUE(document) << document.error().what;
+    EXPECT_EQ(document->root().text("name", ""), "Büro");
+  }
+}
+
 TEST(Table, EveryWayToSaveAFileGivesTheSameSettings) {
   for (const Saved& saved : saved_in_every_way("# Büro\nname = \"Büro 1\"\n\n[uplink]\nport = 1884\n")) {
     const auto document = Document::from_text(saved.bytes, "a.toml");
     if (saved.may_be_refused) {
       ASSERT_FALSE(document) << saved.how;
-      EXPECT_EQ(document.error().what,
-                "a.toml:1:4: byte 0xFC is not UTF-8 (\"ü\" in Windows-1252); save the file as UTF-8");
+      EXPECT_EQ(document.error().what, "a.toml:1:4: byte 0xFC is not UTF-8; save the file as UTF-8");
       continue;
     }
     ASSERT_TRUE(document) << saved.how << ": " << document.error().what;
@@ -346,8 +353,7 @@ TEST_F(Secret, EveryWayToSaveAPasswordGivesTheSamePassword) {
   for (const Saved& saved : saved_in_every_way("geheim Wört 1\n")) {
     const auto secret = read(saved.bytes);
     if (saved.may_be_refused)
-      EXPECT_EQ(secret ? "" : secret.error().what,
-                path_ + ":1:9: byte 0xF6 is not UTF-8 (\"ö\" in Windows-1252); save the file as UTF-8");
+      EXPECT_EQ(secret ? "" : secret.error().what, path_ + ":1:9: byte 0xF6 is not UTF-8; save the file as UTF-8");
     else
       EXPECT_EQ(secret ? *secret : secret.error().what, "geheim Wört 1") << saved.how;
   }

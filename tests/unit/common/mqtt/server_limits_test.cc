@@ -44,7 +44,7 @@ TEST(ServerLimitsTest, AShorterSessionIsTold) {
   connack.session_expiry_s = 300;
   EXPECT_EQ(ServerLimits::from(connack).shortfall(seconds(300)), "");
   EXPECT_EQ(ServerLimits::from(connack).shortfall(seconds(3600)),
-            "the server keeps a session for 300 s instead of 3600 s, so a longer absence loses messages");
+            "the server keeps a session for only 300 s, so a longer absence loses messages");
 }
 
 }  // namespace

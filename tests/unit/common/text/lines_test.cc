@@ -60,19 +60,17 @@ TEST(Lines, EveryWayToSaveAFileGivesTheSameLines) {
                                        "zeit;raum\n\xef\xbb\xbf"
                                        "3:00;Büro 🏠\n4:00;Hall\n",
                                        utf16(wide, true, true),
-                                       utf16(wide, false, true),
-                                       utf16(wide, true, false),
-                                       utf16(wide, false, false)};
+                                       utf16(wide, false, true)};
   for (const auto& file : files)
     for (const std::size_t chunk : {1u, 2u, 3u, 7u, 1000u})
       EXPECT_EQ(lines_of(file, nullptr, chunk), expected) << chunk;
 }
 
 TEST(Lines, BytesThatAreNoTextAreNamedAndTheNextLineIsRead) {
-  EXPECT_THAT(lines_of("a\nB\xfcro\nc"), ElementsAre("a", "2:2: byte 0xFC is not UTF-8 (\"ü\" in Windows-1252)", "c"));
+  EXPECT_THAT(lines_of("a\nB\xfcro\nc"), ElementsAre("a", "2:2: byte 0xFC is not UTF-8", "c"));
   EXPECT_THAT(lines_of("é\x80\n"), ElementsAre("1:2: byte 0x80 is not UTF-8"));
-  EXPECT_THAT(lines_of(utf16(u"ab\xd800", true, true)), ElementsAre("1:3: half a character of UTF-16"));
-  EXPECT_THAT(lines_of(utf16(u"ab", true, true) + "c"), ElementsAre("1:3: half a character of UTF-16"));
+  EXPECT_THAT(lines_of(utf16(u"ab\xd800", true, true)), ElementsAre("1:3: the text is not UTF-16LE"));
+  EXPECT_THAT(lines_of(utf16(u"ab", true, true) + "c"), ElementsAre("1:3: the text is not UTF-16LE"));
 }
 
 TEST(Lines, ANamedEncodingIsDecoded) {
@@ -87,10 +85,28 @@ TEST(Lines, ANamedEncodingIsDecoded) {
                        &*western),
               ElementsAre("Büro"))
       << "the mark says UTF-8";
-  EXPECT_THAT(lines_of("a\nBüro\n", &*western), ElementsAre("a", "2:1: this is UTF-8, not windows-1252"));
-  EXPECT_THAT(lines_of("B\xfcro\n\x81\n", &*western), ElementsAre("Büro", "2:1: byte 0x81 is not windows-1252"));
-  for (const char* name : {"", "no-such-encoding", "utf-16", "windows-1252//IGNORE"})
-    EXPECT_FALSE(Encoding::named(name)) << name;
+  EXPECT_THAT(lines_of("a\nBüro\n", &*western), ElementsAre("a", "BÃ¼ro")) << "the name counts";
+  EXPECT_THAT(lines_of("B\xfcro\n\x81\n", &*western), ElementsAre("Büro", "2:1: the text is not windows-1252"));
+  for (const char* name : {"", "no-such-encoding", "windows-1252//IGNORE"}) EXPECT_FALSE(Encoding::named(name)) << name;
+}
+
+TEST(Lines, Utf16WithoutAMarkIsRefusedUnlessItIsNamed) {
+  for (const bool little : {true, false}) {
+    const std::string file = utf16(u"time;room\n3:00;Hall\n", little, false);
+    EXPECT_THAT(lines_of(file).front(), testing::HasSubstr("no byte-order mark"));
+    auto named = Encoding::named(little ? "utf-16le" : "utf-16be");
+    EXPECT_THAT(lines_of(file, &*named, 1), ElementsAre("time;room", "3:00;Hall"));
+  }
+}
+
+TEST(Decode, TakesTheMarkOrElseTheNameOrElseUtf8) {
+  const std::string name = "\xd6\xa3\xce\xb0";  // It is valid UTF-8 too.
+  EXPECT_EQ(decode(name, "gb18030"), "郑伟");
+  EXPECT_EQ(decode(name, ""), name);
+  EXPECT_EQ(decode("\xef\xbb\xbf郑伟", "gb18030"), "郑伟");
+  EXPECT_EQ(decode(utf16(u"a\xd800z", false, true), "gb18030"), "a\uFFFDz");
+  EXPECT_EQ(decode("M\xfcller, Zoë", ""), "M\uFFFDller, Zoë");
+  EXPECT_EQ(decode("\xd5\xc5\xc8", "gb18030"), "张\uFFFD");
 }
 
 TEST(Lines, ALineThatIsTooLongIsRefusedAndNotKept) {
@@ -106,7 +122,6 @@ TEST(Lines, ACompleteLineIsGivenAtOnce) {
     Lines lines(line_max);
     Line line;
     lines.feed(first);
-    if (first == "a\r") lines.feed("\nb");  // two bytes may still be UTF-16
     EXPECT_TRUE(lines.next(line)) << first;
   }
 }
@@ -117,7 +132,7 @@ TEST(ReadWhole, NamesThePlaceOfWhatIsNoText) {
                         "x.toml"),
             "a = 1\nb = 2\n");
   EXPECT_EQ(read_whole("a = 1\nb = \"\xfc\"\n", "x.toml").error().what,
-            "x.toml:2:6: byte 0xFC is not UTF-8 (\"ü\" in Windows-1252); save the file as UTF-8");
+            "x.toml:2:6: byte 0xFC is not UTF-8; save the file as UTF-8");
 }
 
 TEST(Utf8, TakeCharacterReadsWhatAppendWrote) {

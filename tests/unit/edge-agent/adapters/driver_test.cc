@@ -232,9 +232,8 @@ TEST(Driver, WhatIsNoEventBecomesADeadLetter) {
       if (const auto at = event.value.find("\"reason\":\""); at != std::string_view::npos)
         reasons.emplace_back(event.value.substr(at + 10, event.value.find('"', at + 10) - at - 10));
   }
-  EXPECT_EQ(reasons,
-            (std::vector<std::string>{"not valid JSON", "not valid UTF-8", "too large", "no rule for this topic",
-                                      "wrong type", "no rule for this payload", "wrong type"}));
+  EXPECT_EQ(reasons, (std::vector<std::string>{"not valid JSON", "empty", "too large", "no rule for this topic",
+                                               "wrong type", "no rule for this payload", "wrong type"}));
 }
 
 // It is told where it stands, or it sends its oldest messages for ever.

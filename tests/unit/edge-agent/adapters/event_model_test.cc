@@ -6,6 +6,7 @@
 #include "edge-agent/mapping/mapping_file.h"
 #include "edge-agent/mapping/mapping_secrets.h"
 #include "edge-agent/mapping/mapping_types.h"
+#include "edge-agent/mapping/payload_charset.h"
 #include "edge-agent/mapping/payload_xml.h"
 #include "tests/unit/edge-agent/adapters/driver_bench.h"
 
@@ -13,8 +14,8 @@ namespace edgelog::agent {
 namespace {
 
 std::string converted_xml(std::string_view xml, std::string_view list = {}) {
-  std::string json;
-  const std::string_view reason = xml_as_json(xml, list, json);
+  std::string text, json;
+  const std::string_view reason = xml_as_json(payload_text(xml, "", text), list, json);
   return reason.empty() ? json : std::string(reason);
 }
 
@@ -29,14 +30,14 @@ TEST(Xml, BecomesAnObjectOfStrings) {
 TEST(Xml, IsReadInItsEncoding) {
   using namespace std::string_view_literals;
   for (const std::string_view xml :
-       {"\xef\xbb\xbf<e><n>ë</n></e>"sv, "<?xml version='1.0' encoding='GB2312'?><e><n>ë</n></e>"sv,
+       {"\xef\xbb\xbf<e><n>ë</n></e>"sv, "<?xml version='1.0' encoding='utf-16'?><e><n>ë</n></e>"sv,
         "<?xml version='1.0' encoding='ISO-8859-1'?><e><n>\xeb</n></e>"sv,
         "<?xml version='1.0' encoding='windows-1252'?><e><n>\xeb</n></e>"sv,
         "\xff\xfe<\0e\0>\0<\0n\0>\0\xeb\0<\0/\0n\0>\0<\0/\0e\0>\0"sv}) {
     EXPECT_TRUE(looks_like_xml(xml)) << xml;
     EXPECT_EQ(converted_xml(xml), R"({"n":"ë"})") << xml;
   }
-  EXPECT_EQ(converted_xml("<e>\xeb</e>"), "not valid XML");
+  EXPECT_EQ(converted_xml("<e>\xeb</e>"), "{\"#text\":\"\uFFFD\"}");
 }
 
 TEST(Xml, HasNoEntitiesAndKeepsWithinLimits) {
@@ -56,7 +57,9 @@ TEST(Xml, HasNoEntitiesAndKeepsWithinLimits) {
 TEST(Secrets, LeaveValidJsonBehind) {
   const auto without = [](std::string_view json) {
     std::string out;
-    return remove_secrets({"*password", "pin#"}, json, out) ? out : "unchanged";
+    Mapping mapping;
+    mapping.secrets = {"pin#"};
+    return remove_secrets(mapping, json, out) ? out : "unchanged";
   };
   EXPECT_EQ(without(R"({"@pin1":"1234"})"), "{}");
   EXPECT_EQ(without(R"({"Password":"a\",}"})"), "{}");
@@ -66,7 +69,9 @@ TEST(Secrets, LeaveValidJsonBehind) {
 }
 
 TEST(Secrets, EndADeadLetter) {
-  const auto kept = [](std::string_view payload) { return as_text(before_secrets({"pin"}, as_bytes(payload))); };
+  Mapping mapping;
+  mapping.secrets = {"pin"};
+  const auto kept = [&](std::string_view payload) { return as_text(before_secrets(mapping, as_bytes(payload))); };
   EXPECT_EQ(kept("j=%7B%22pin%22%3A1234"), "j=%7B%");
   EXPECT_EQ(kept("user=7&PIN=1234"), "user=7&");
   EXPECT_EQ(kept("{'ping': 1, 'pin': 1234}"), "{'ping': 1, '");

@@ -51,9 +51,8 @@ TEST(LineFeed, EveryWayToSaveJsonLinesGivesTheSameDocuments) {
   const std::string first = R"({"device":"Büro 1","t":21.5})", second = R"({"device":"Hall"})";
   for (const Saved& saved : saved_in_every_way(first + "\n\n" + second + "\n"))
     for (const std::size_t chunk : {1u, 7u, 4096u}) {
-      // What is no UTF-8 goes on as it is, and the parser refuses it.
       if (saved.may_be_refused)
-        EXPECT_THAT(documents(saved.bytes, chunk), ElementsAre(as_latin1(first), second)) << saved.how;
+        EXPECT_THAT(documents(saved.bytes, chunk), ElementsAre(replaced(first, "ü", "\uFFFD"), second)) << saved.how;
       else
         EXPECT_THAT(documents(saved.bytes, chunk), ElementsAre(first, second)) << saved.how << " by " << chunk;
     }

@@ -42,7 +42,7 @@ TEST(PostedBody, FormFieldsAreStrings) {
   EXPECT_THAT(posted(form_type, "card=007&who=J%C3%BCrgen+M&tag=a&tag=a&flag&rate=5%&sum=a=b"),
               ElementsAre(R"({"card":"007","who":"Jürgen M","tag":["a","a"],"flag":"","rate":"5%","sum":"a=b"})"));
   EXPECT_THAT(posted(form_type + "; charset=ISO-8859-1", "who=J%FCrgen"), ElementsAre(R"({"who":"Jürgen"})"));
-  EXPECT_THAT(posted(form_type, "who=J%FCrgen"), ElementsAre(HasSubstr("not UTF-8")));
+  EXPECT_THAT(posted(form_type, "who=J%FCrgen"), ElementsAre("{\"who\":\"J\uFFFDrgen\"}"));
 }
 
 TEST(PostedBody, AnXmlPartIsTheEventWhereTheMappingReadsXml) {

@@ -3,7 +3,6 @@
 #include <gtest/gtest.h>
 
 #include "edge-agent/mapping/mapping_options.h"
-#include "edge-agent/mapping/payload_charset.h"
 #include "tests/unit/edge-agent/adapters/driver_bench.h"
 
 namespace edgelog::agent {
@@ -217,12 +216,6 @@ TEST(Terminals, AMeteredLinkCarriesOneHeartbeatAnHourAndEveryChange) {
               ElementsAre(1u, 0u, 1u, 1u, 0u));
   terminal.advance(seconds(3600));
   EXPECT_EQ(say("inactive"), 1u);
-}
-
-TEST(Charsets, TextThatFitsNoneKeepsEveryByte) {
-  EXPECT_EQ(recoded("\xd5\xc5\xc8\xfd", "gb18030"), "张三");
-  EXPECT_EQ(recoded("M\xfcller, Zoë", "utf-8"), "Müller, Zoë");
-  EXPECT_EQ(recoded("{\"name\":\"\xb3\\\",\"a\":\"\xb3\\x\"}", "utf-8"), R"({"name":"³\\","a":"³\\x"})");
 }
 
 Mapping with_options(const std::string& name, const MappingOptions& options) {

@@ -66,7 +66,8 @@ TEST(Lists, EachElementIsAMessageThatSeesTheFieldsAroundIt) {
   b.deliver("hub/x", R"({"hub":"h","data":{"all":[{"id":"a,]"},{"t":2},{"id":"c","unit":"F"}]},"unit":"C"})");
   EXPECT_EQ(b.intake->tally(), (Tally{.stored = 2, .refused = 1}));
   EXPECT_THAT(b.stored(), ElementsAre(R"(site-a/h/a,] {"id":"a,]","unit":"C"})", R"(site-a/h/c {"id":"c","unit":"F"})",
-                                      HasSubstr(R"("bytes":7,"payload":"{\"t\":2}")")));
+                                      HasSubstr(R"("bytes":47,"position":1,"payload":)"
+                                                R"("{\"hub\":\"h\",\"data\":{\"all\":[{\"t\":2}]},\"unit\":\"C\"}")")));
   b.deliver("hub/x", R"({"data":{"all":[ ]}})");
   EXPECT_EQ(b.intake->tally(), Tally{.ignored = 1});
 }

@@ -75,14 +75,21 @@ class Resends : public ::testing::Test {
   // Returns how many of the messages the agent has stored.
   int send(int first, int last, bool resent = false) {
     int stored = 0;
+    std::vector<StoredPackets::Packet> held;
     for (int number = first; number <= last; ++number) {
-      const StoredPackets::Packet packet{static_cast<std::uint16_t>((number - 1) % 65'535 + 1), digest(number), resent};
-      const bool is_known = packets.has(packet), is_stored = !is_known && is_event(number);
-      packets.passed(packet, is_known || is_stored);
-      stored += is_stored ? 1 : 0;
+      held.push_back({static_cast<std::uint16_t>((number - 1) % 65'535 + 1), digest(number), resent});
+      if (packets.needs_longer(held, number == last)) continue;
+      int its_number = number - static_cast<int>(held.size());
+      for (const StoredPackets::Packet& packet : std::exchange(held, {})) stored += pass(packet, ++its_number) ? 1 : 0;
+      doubles += packets.take_doubles();
       if (number % per_commit == 0 || number == last) commit();
     }
     return stored;
+  }
+  bool pass(const StoredPackets::Packet& packet, int number) {
+    const bool is_known = packets.has(packet), is_stored = !is_known && is_event(number);
+    packets.passed(packet, is_known || is_stored);
+    return is_stored;
   }
   void commit() {
     const auto change = packets.take_change();
@@ -107,7 +114,7 @@ class Resends : public ::testing::Test {
   int per_commit = 100;
   StoredPackets packets;
   std::vector<std::string> rows;
-  std::size_t written = 0;
+  std::size_t written = 0, doubles = 0;
 };
 
 TEST_F(Resends, AreRecognisedAsFarBackAsTheWindowAndTheQueueReach) {
@@ -151,9 +158,33 @@ TEST_F(Resends, FromFarBackAreStoredUntilOneHasAPayloadOfItsOwn) {
   begin(50'000);
   EXPECT_EQ(resend(101, 109), 9);
   EXPECT_TRUE(packets.is_in_doubt());
+  EXPECT_EQ(doubles, 9U);
   EXPECT_EQ(send(110, 50'000, true), 0);
   EXPECT_FALSE(packets.is_in_doubt());
   EXPECT_EQ(send(50'001, 150'000, true), 100'000);
+}
+
+TEST_F(Resends, OfRepeatedCardsAreRecognisedByTheirOrder) {
+  std::mt19937 random(1);
+  std::vector<std::uint32_t> cards(160'000);
+  for (std::uint32_t& one : cards) one = 1 + static_cast<std::uint32_t>(random() % 40);
+  digest = [&](int number) { return cards.at(static_cast<std::size_t>(number)); };
+  for (const int back : {0, 30'000, 65'300, 65'536, 89'000}) {
+    begin(100'000);
+    EXPECT_EQ(resend(100'001 - back, 100'100), 100) << back;
+  }
+  begin(100'000);
+  EXPECT_EQ(resend(130'001, 150'000), 20'000) << "after skipped ids";
+  EXPECT_EQ(doubles, 0U);
+}
+
+TEST_F(Resends, OfEqualMessagesAreCountedAsDoubtfulOnlyBeyondTheWindow) {
+  digest = [](int) { return 7; };
+  begin(70'000);
+  EXPECT_EQ(resend(69'001, 80'000), 10'000);
+  EXPECT_EQ(doubles, 0U);
+  EXPECT_EQ(resend(10'001, 80'000), 65'535);
+  EXPECT_EQ(doubles, 65'535U);
 }
 
 TEST_F(Resends, NeverIncludeEqualMessagesAfterSkippedIds) {

@@ -149,7 +149,7 @@ TEST_F(SavedRecording, RefusalsSayWhatToDo) {
   const auto after = [&](const std::string& bytes) { return replay(bytes).substr(path_.size()); };
   const std::string head = "time,room,temperature,note\n";
   EXPECT_EQ(after(head + "2026-12-18T03:00:00Z,B\xfcro,21,\n"),
-            ":2:23: byte 0xFC is not UTF-8 (\"ü\" in Windows-1252); save the file as UTF-8, or name its `encoding`");
+            ":2:23: byte 0xFC is not UTF-8; save the file as UTF-8, or name its `encoding`");
   EXPECT_EQ(after(head + "2026-12-18T03:00:00Z,Hall,\"1,234\",\n"),
             ":2: column \"temperature\": \"1,234\" has two readings; set `decimal` to \".\" or \",\"");
   EXPECT_EQ(after(head + "03/04/2026 3:00,Hall,21,\n"),
