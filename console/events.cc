@@ -52,27 +52,24 @@ Status put_progress(Document& out, Visit& visit, const Cursors& cursors, const L
 }
 
 // Makes the filter's period one of event_time. Returns the timestamp at which the log may have its first event.
-std::int64_t select_by_event_time(Search& search, bool with_parts) {
+std::int64_t select_by_event_time(Search& search) {
   const std::int64_t from_ms = std::exchange(search.filter.from_ms, INT64_MIN);
   const std::int64_t to_ms = std::exchange(search.filter.to_ms, INT64_MAX);
   search.happened = {from_ms, to_ms};
-  if (with_parts) search.within = {search.filter.key};
-  search.also = [from_ms, to_ms, with_parts, key = search.filter.key](const EventView& event) {
+  search.also = [from_ms, to_ms](const EventView& event) {
     const std::int64_t at_ms = when_happened(event).at_ms;
-    return at_ms >= from_ms && at_ms < to_ms && (!with_parts || is_key_of(key, event.key()));
+    return at_ms >= from_ms && at_ms < to_ms;
   };
   return from_ms > device_lead_ms_max ? from_ms - device_lead_ms_max : at_start;
 }
 
 // With order=newest and without `by`, version 0.6 went by the timestamp and 0.7 by event_time, so either counts.
-std::int64_t select_by_either_time(Search& search, bool with_parts) {
+std::int64_t select_by_either_time(Search& search) {
   const std::int64_t from_ms = std::exchange(search.filter.from_ms, INT64_MIN);
   const std::int64_t to_ms = std::exchange(search.filter.to_ms, INT64_MAX);
-  if (with_parts) search.within = {search.filter.key};
-  search.also = [from_ms, to_ms, with_parts, key = search.filter.key](const EventView& event) {
+  search.also = [from_ms, to_ms](const EventView& event) {
     const auto is_in_period = [&](std::int64_t ms) { return ms >= from_ms && ms < to_ms; };
-    return (is_in_period(event.time_ms) || is_in_period(when_happened(event).at_ms)) &&
-           (!with_parts || is_key_of(key, event.key()));
+    return is_in_period(event.time_ms) || is_in_period(when_happened(event).at_ms);
   };
   return from_ms > device_lead_ms_max ? from_ms - device_lead_ms_max : at_start;
 }
@@ -81,9 +78,8 @@ std::int64_t select_by_either_time(Search& search, bool with_parts) {
 Result<std::int64_t> select_by_time(const http::Request& request, Search& search, bool is_chart) {
   const std::string_view by = request.parameter("by");
   const bool with_parts = !request.parameter("with_parts").empty();
-  if (by.empty() && !is_chart && request.parameter("order") == "newest")
-    return select_by_either_time(search, with_parts);
-  if (by.empty() ? is_chart || with_parts : by == "event_time") return select_by_event_time(search, with_parts);
+  if (by.empty() && !is_chart && request.parameter("order") == "newest") return select_by_either_time(search);
+  if (by.empty() ? is_chart || with_parts : by == "event_time") return select_by_event_time(search);
   if (by.empty() || by == "timestamp") return std::max(search.filter.from_ms, at_start);
   return Error{Code::invalid, "by: expected timestamp or event_time"};
 }
@@ -98,7 +94,7 @@ bool keep_to_shown_sites(const Visit& visit, Search& search) {
       return sites::is_within(site, path) || sites::is_within(path, site);
     };
     if (!search.within.empty() && std::ranges::none_of(search.within, meets)) return true;
-    return !sites::is_within(site, filter.key) && (filter.whole_key || !site.starts_with(filter.key));
+    return !sites::is_within(site, filter.key_start()) && (filter.whole_key || !filter.has_key(site));
   });
   search.within = std::move(shown);
   return !search.within.empty();
@@ -133,9 +129,7 @@ Result<std::vector<Range>> select_events(Visit& visit, Cluster& cluster, Cursors
   TRY(read_parameter(request, "to_ms", filter.to_ms, INT64_MAX));
   TRY(read_parameter(request, "partition", partition, INT32_MAX));
   TRY(read_parameter(request, "from_offset", offset, INT64_MAX));
-  // The prefix "ams-1" also finds the events of ams-10.
-  if (filter.whole_key || filter.key.find('/') != std::string::npos)
-    visit.note_site(filter.whole_key ? filter.key : filter.key.substr(0, filter.key.rfind('/')));
+  if (!filter.key_path().empty()) visit.note_site(std::string(filter.key_path()));
   visit.entry.from_ms = std::max<std::int64_t>(filter.from_ms, unknown);
   visit.entry.to_ms = filter.to_ms == INT64_MAX ? unknown : filter.to_ms;
   visit.entry.fields = "all";
@@ -185,8 +179,8 @@ Awaited awaited_after(const Visit& visit, const Search& search, TopicPlace end, 
   if (visit.is_viewer() && search.within.empty()) return {};
   Awaited awaited{std::move(end), {}};
   for (const std::string& path : search.within) awaited.sites.insert(site_hash(path));
-  if (search.within.empty() && search.filter.key.find('/') != std::string::npos)
-    awaited.sites.insert(site_hash(search.filter.key));
+  if (search.within.empty() && !search.filter.key_path().empty())
+    awaited.sites.insert(site_hash(search.filter.key_path()));
   std::vector<EpochOffset>& offsets = awaited.from.offsets;
   for (std::size_t i = 0; i < offsets.size(); ++i) offsets[i].offset = i < ranges.size() ? ranges[i].to : 0;
   return awaited;
@@ -201,11 +195,12 @@ std::vector<TailPart> shared_parts(const Visit& visit, const Awaited& awaited, c
 
 // A cursor must not pass events that the lake will give later. But a follower who meets a restore is only warned: it
 // must get the live events, and the sites refill the log.
-Status refuse_to_pass_missing(Visit& visit, const Cursors& cursors, const std::optional<MissingPeriod>& missing) {
+Status refuse_to_pass_missing(Visit& visit, const Cursors& cursors, const MissingPeriods& periods) {
+  const auto missing = as_one(periods);
   if (!missing || !missing->is_temporary()) return Ok{};
   const bool meets_restore = missing->kind == MissingPeriod::Kind::restored &&
                              std::ranges::any_of(cursors.applied(), &Bookmark::has_passed_lost_rows);
-  return meets_restore ? Ok{} : refuse_if_missing(visit, missing);
+  return meets_restore ? Ok{} : refuse_if_missing(visit, periods);
 }
 
 void put_messages(Document& out, const Visit& visit, const std::vector<Event>& events) {
@@ -292,7 +287,7 @@ Status write_messages(Document& out, Visit& visit, Cluster& cluster) {
   out.put("end", end.cursor);
   put_messages(out, visit, *found);
   if (!request.parameter("names").empty()) put_device_names(out, visit, keys_of_events(*found));
-  if (found->empty() && scan.finished() && !look_back.missing()) visit.caught_up = std::move(end);
+  if (found->empty() && scan.finished() && look_back.missing().empty()) visit.caught_up = std::move(end);
   return put_progress(out, visit, cursors, look_back, total_size(*ranges), scan.remaining(), moving);
 }
 

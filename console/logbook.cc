@@ -147,7 +147,8 @@ Result<std::vector<LogbookCaveat>> find_caveats(Visit& visit, const LogbookFindi
   });
   if (is_busy(read)) return read.error();
   if (!read) caveats.push_back({unknown, "It is not known whether the site lost events: " + read.error().what});
-  if (const auto& missing = found.reading.missing()) caveats.push_back({unknown, missing_period_text(visit, *missing)});
+  if (const auto missing = as_one(found.reading.missing()))
+    caveats.push_back({unknown, missing_period_text(visit, *missing)});
   if (found.reading.lacks_rights()) caveats.push_back({unknown, "This login may not read the events of every door"});
   if (const std::int64_t kept_ms = logbook_kept_from(visit, found.reading); kept_ms - hour_ms > asked.from_ms)
     caveats.push_back({kept_ms, "Events that arrived before this time may have been deleted"});

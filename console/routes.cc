@@ -39,8 +39,8 @@ Status write_page(Document& out, const http::Request& request, const std::vector
   return Ok{};
 }
 
-void put_history(Document& out, const History& history, std::array<std::string_view, 2> names) {
-  out.put_rows("history", history.points(), [&](const History::Point& point) {
+void put_history(Document& out, const Timeline& history, std::array<std::string_view, 2> names) {
+  out.put_rows("history", history.points(), [&](const Timeline::Point& point) {
     out.put("at_ms", point.at_ms);
     out.put_rate(names[0], point.values[0]);
     out.put_rate(names[1], point.values[1]);
@@ -89,7 +89,7 @@ Status write_overview(Document& out, Visit& visit) {
   describe(out, visit.snapshot);
   for (const Mute& mute : visit.snapshot.mutes) visit.named_sites.insert(mute.site);
   visit.named_sites.insert(visit.snapshot.watch.uncovered.begin(), visit.snapshot.watch.uncovered.end());
-  put_history(out, visit.is_viewer() ? History{} : visit.console.watcher.throughput(), {"events_per_s", "backlog"});
+  put_history(out, visit.is_viewer() ? Timeline{} : visit.console.watcher.throughput(), {"events_per_s", "backlog"});
   return Ok{};
 }
 

@@ -7,6 +7,7 @@
 #include "cli/commands/commands.h"
 #include "common/config/quantity.h"
 #include "common/text/iso8601.h"
+#include "lake/reader/look_back.h"
 #include "ops/kafka/scan.h"
 #include "ops/kafka/topics.h"
 #include "ops/model/event_sheet.h"
@@ -44,6 +45,7 @@ class Consumption {
 
  private:
   Status read_flags();
+  Status reach_back();
   Status drain(Scan& scan, const std::function<bool(const Event&)>& take);
   Status rewind_to_last();
   Status learn_columns(const Search& search, const std::vector<Range>& ranges, std::int64_t events_max);
@@ -51,11 +53,13 @@ class Consumption {
   void print_rows(const std::string& before = "");
   Status print_ranges();
   Status extend_ranges();
+  Status print_news();
   Status follow();
   void print(const Event& event);
   void tell_of_open_transactions();
 
   Call& call_;
+  LookBack look_back_;
   Search search_;
   std::int64_t from_ms_ = at_start, partition_ = unknown, offset_ = unknown, last_ = 0, max_ = INT64_MAX;
   std::vector<Range> ranges_;  // not printed yet
@@ -85,6 +89,17 @@ Status Consumption::read_flags() {
   return Ok{};
 }
 
+// Only a period reaches into the lake, so that a look at the log works without it.
+Status Consumption::reach_back() {
+  if (from_ms_ == at_end || (from_ms_ == at_start && search_.filter.to_ms == INT64_MAX)) return Ok{};
+  look_back_.widen(ranges_, partition_, std::max<std::int64_t>(offset_, 0));
+  TRY(look_back_.open(call_.cluster(), search_, ranges_));
+  const auto note = accept_missing(look_back_.missing(), call_.has("partial"));
+  TRY(note);
+  if (!note->empty()) tell("edgelog: " + *note);
+  return Ok{};
+}
+
 // Until the scan ends or `take` has enough.
 Status Consumption::drain(Scan& scan, const std::function<bool(const Event&)>& take) {
   const std::int64_t total = scan.remaining_offsets();
@@ -104,12 +119,14 @@ Status Consumption::drain(Scan& scan, const std::function<bool(const Event&)>& t
 
 // Searches backwards for where the last events begin, so that none has to be kept in memory.
 Status Consumption::rewind_to_last() {
-  Scan scan(call_.cluster(), {search_.topic, search_.filter, true, 0}, ranges_);
-  for (Range& range : ranges_) range.from = range.to;
-  return drain(scan, [this](const Event& event) {
-    ranges_[static_cast<std::size_t>(event.partition.value())].from = event.offset;
-    return --last_ > 0;
-  });
+  Search backwards = search_;
+  backwards.newest_first = true;
+  backwards.event_bytes_max = 0;
+  Scan scan(call_.cluster(), backwards, ranges_);
+  TRY(drain(scan, [this](const Event&) { return --last_ > 0; }));
+  const std::vector<Range> older = scan.remaining();
+  for (std::size_t i = 0; i < ranges_.size(); ++i) ranges_[i].from = std::max(ranges_[i].from, older[i].to);
+  return Ok{};
 }
 
 Status Consumption::learn_columns(const Search& search, const std::vector<Range>& ranges, std::int64_t events_max) {
@@ -168,15 +185,23 @@ Status Consumption::extend_ranges() {
   return Ok{};
 }
 
+// The history comes first. All that follows it is in the log.
+Status Consumption::print_news() {
+  TRY(print_ranges());
+  search_.earlier = nullptr;
+  std::erase_if(ranges_, [](const Range& range) { return is_lost(range.partition); });
+  return Ok{};
+}
+
 // Outlasts brokers that are down.
 Status Consumption::follow() {
   const Uuid id = call_.cluster().topic(search_.topic)->id;
   for (bool has_problem = false; printed_ < max_;) {
     call_.cluster().pause(milliseconds(200));
-    Status step = extend_ranges();
+    Status step = search_.earlier != nullptr ? Status(Ok{}) : extend_ranges();
     if (step && call_.cluster().topic(search_.topic)->id != id)
       return Error{Code::closed, fmt::format("topic {} was deleted and created again", search_.topic)};
-    if (step) step = print_ranges();
+    if (step) step = print_news();
     if (!step && step.error().code != Code::timeout) return step;
     if (has_problem != !step) tell(step ? "edgelog: following again" : "edgelog: " + step.error().what + "; retrying");
     has_problem = !step;
@@ -224,6 +249,7 @@ Status Consumption::run() {
   if (!ranges) return ranges.error();
   ranges_ = *ranges;
   for (Range& range : ranges_) range.from = std::max(range.from, offset_);
+  TRY(reach_back());
   if (last_ > 0) TRY(rewind_to_last());
   if (call_.has("csv")) TRY(begin_sheet());
   if (call_.has("follow")) return follow();

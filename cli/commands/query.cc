@@ -12,6 +12,7 @@
 #include "cli/commands/call.h"
 #include "common/config/quantity.h"
 #include "ops/adapters/machine.h"
+#include "ops/adapters/site_zones.h"
 #include "ops/kafka/options.h"
 #include "ops/kafka/topics.h"
 
@@ -40,8 +41,8 @@ class ZoneScope {
 };
 
 // edgelog-streams refuses a zone that does not exist.
-Status add_query_period(const Call& call, QueryArguments& arguments) {
-  const ZoneScope zone(call.text("zone"));
+Status add_query_period(const Call& call, const std::string& zone, QueryArguments& arguments) {
+  const ZoneScope scope(zone);
   if (call.has("arrival")) arguments.emplace_back("--time=arrival");
   std::int64_t from_ms = at_start, to_ms = at_end;
   TRY(call.time("from", from_ms));
@@ -84,14 +85,45 @@ Status add_connection_arguments(Call& call, QueryArguments& arguments) {
   return Ok{};
 }
 
+struct QueryZone {
+  std::string name;
+  std::string origin = {};  // for the line that names it
+};
+
+Result<QueryZone> choose_zone(Call& call) {
+  if (!call.text("zone").empty()) return QueryZone{call.text("zone")};
+  const auto of_sites = read_site_zones(call.cluster().options());
+  if (!of_sites) return Error{Code::io, of_sites.error().what + "; name a zone with --zone"};
+  if (!of_sites->common().empty()) return QueryZone{of_sites->common(), ", the sites' zone"};
+  const std::string own = machine_zone();
+  if (own.empty())
+    return Error{Code::invalid, "this machine's time zone has no known name; add one, such as --zone Europe/Amsterdam"};
+  return QueryZone{
+      own, of_sites->differ() ? ", this machine's zone, since those of the sites differ" : ", this machine's zone"};
+}
+
+// The flags and the SQL get the same zone. Without one, edgelog-streams works in UTC and marks its times with a Z.
+Status add_zone_and_period(Call& call, QueryArguments& arguments) {
+  const auto zone = choose_zone(call);
+  TRY(zone);
+  TRY(add_query_period(call, zone->name, arguments));
+  if (zone->name != "UTC" || zone->origin.empty()) arguments.push_back("--zone=" + zone->name);
+  tell(printable(fmt::format("edgelog: times are in {}{}", zone->name, zone->origin)));
+  return Ok{};
+}
+
 Status run_query(Call& call) {
   QueryArguments arguments{"ask", "--sql=" + call.words[0]};
-  TRY(add_query_period(call, arguments));
+  QueryArguments unused;
+  TRY(add_query_period(call, call.text("zone"), unused));  // A mistake in a flag needs no broker.
   TRY(add_query_format(call, arguments));
-  for (const char* flag : {"window", "zone", "memory", "scratch", "save"})
+  for (const char* flag : {"window", "memory", "scratch", "save"})
     if (!call.text(flag).empty()) arguments.push_back(fmt::format("--{}={}", flag, call.text(flag)));
   for (const std::string& table : call.texts("table")) arguments.push_back("--table=" + table);
+  for (const std::string& topic : call.texts("events")) arguments.push_back("--events=" + topic);
+  if (call.has("partial")) arguments.emplace_back("--missing=accept");
   TRY(add_connection_arguments(call, arguments));
+  TRY(add_zone_and_period(call, arguments));
   Error error = hand_over("edgelog-streams", std::move(arguments));
   if (error.code != Code::not_found) return error;
   return Error{Code::not_found, fmt::format("query needs the package edgelog-streams ({})", error.what)};
@@ -107,8 +139,10 @@ std::vector<Command> query_commands() {
       {"to", "TIME", "only events that happened before this"},
       {"arrival", "", "--from, --to, --window and time_ms go by arrival_time, not by event_time"},
       {"window", "DURATION", "answer for each 15m, 1h, 1d, 1w or 1mo; default: for the whole period"},
-      {"zone", "NAME", "the time zone of --from, --to, windows, dates and printed times"},
+      {"zone", "NAME", "the time zone of --from, --to, windows, dates and printed times; default: the sites' common zone, or else this machine's"},
       {"table", "TOPIC|NAME=FILE", "a lookup table: the current rows of a compacted topic, or a CSV or SQLite file; may be repeated"},
+      {"events", "TOPIC", "join every past version of a compacted topic's rows; may be repeated"},
+      {"partial", "", "answer from the rest although a part of the period has expired or cannot be read"},
       {"csv", "", "print a table for a spreadsheet"},
       {"semicolons", "", "with --csv: semicolons and decimal commas, as many European spreadsheets expect"},
       {"save", "FILE", "also write the query file with which edgelog-streams answers it continuously"},

@@ -6,11 +6,13 @@
 #include "cli/commands/commands.h"
 #include "cli/commands/deleted.h"
 #include "cli/commands/more_partitions.h"
+#include "cli/import/undo_rights.h"
 #include "cli/lake/kept_topics.h"
 #include "common/config/quantity.h"
 #include "common/io/process.h"
 #include "common/text/strings.h"
 #include "common/uplink/names.h"
+#include "lake/reader/expiry.h"
 #include "ops/kafka/declarations.h"
 #include "ops/kafka/topics.h"
 
@@ -140,6 +142,20 @@ bool changes_what_is_kept(const SettingChanges& changes) {
   return changes.contains("retention.ms") || changes.contains("retention.bytes") || changes.contains("cleanup.policy");
 }
 
+// Readers judge by the retention which periods have expired, so they must learn what the present one has deleted.
+Status keep_what_has_expired(const Cluster& like, const std::string& name, const SettingChanges& changes) {
+  if (!changes_what_is_kept(changes) || like.topic(name)->internal()) return Ok{};
+  Cluster cluster(like.options());
+  TRY(cluster.refresh());
+  const auto until_ms = log_expired_until_ms(cluster, name);
+  TRY(until_ms);
+  if (*until_ms == 0) return Ok{};
+  Status kept = importing::grant_undone_rights(cluster);
+  if (kept) kept = write_expiry_mark(cluster, name, *until_ms);
+  if (kept) return Ok{};
+  return Error{kept.error().code, "cannot record what the present retention has deleted: " + kept.error().what};
+}
+
 std::string next_sentences(const std::string& text) { return text.empty() ? text : ". " + text; }
 
 }  // namespace
@@ -254,6 +270,7 @@ Status topic_set(Call& call) {
   const WallMillis began = io::wall_now();
   std::vector<std::string> told;
   for (const auto& [key, value] : *changes) told.push_back(fmt::format("{} is {}", key, setting_text(key, value)));
+  TRY(keep_what_has_expired(call.cluster(), name, *changes));
   if (!changes->empty()) TRY(change_settings(call.cluster(), name, *changes));
   if (partitions > present) TRY(add_partitions(call.cluster(), name, static_cast<std::int32_t>(partitions)));
   if (call.has("partitions")) told.push_back(plural(partitions, "partition"));

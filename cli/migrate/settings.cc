@@ -26,6 +26,7 @@ constexpr std::array setting_kinds{
     SettingKind{devices_topic, "/name/", "device name"},
     SettingKind{devices_topic, "/meter/", "meter mark"},
     SettingKind{undone_topic, "/meter/", ""},
+    SettingKind{undone_topic, expiry_mark_prefix, "retention mark"},
     SettingKind{undone_topic, "", "undone import"},
     SettingKind{watch_topic, "import/", "import"},
     SettingKind{watch_topic, "serves/", "site assignment"},

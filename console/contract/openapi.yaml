@@ -837,7 +837,7 @@ components:
     key_prefix:
       name: key
       in: query
-      description: 'In `messages` and `csv`, how the key begins, such as `ams/`.'
+      description: 'In `messages` and `csv`, that key and the keys below it: `ams/flat-2` has `ams/flat-2/door`, but not `ams/flat-20`. A final `*` asks for a prefix.'
       schema: {type: string}
     whole_key:
       name: whole_key
@@ -847,7 +847,7 @@ components:
     with_parts:
       name: with_parts
       in: query
-      description: 'With 1, that key and those below it.'
+      description: 'With 1, `by` is `event_time` unless it is given.'
       schema: {type: integer, enum: [1]}
     keys:
       name: keys
@@ -1061,13 +1061,15 @@ components:
             overtaken: {type: string, enum: [retention, restore], description: 'Events behind the cursor were deleted unread, or the log went back.'}
             scope_changed: {type: boolean, description: 'The viewer sees other sites or agents than when it got the cursor, which has passed the earlier events of new ones.'}
             missing: {$ref: '#/components/schemas/MissingPeriod'}
+            missing_periods: {type: array, items: {$ref: '#/components/schemas/MissingPeriod'}}
     MissingPeriod:
       type: object
-      description: 'Events that the log no longer has, and that the lake cannot give now.'
-      required: [from_ms, to_ms, text]
+      description: 'Events that the log no longer has, and that no lake can give now. `missing` spans all of `missing_periods`, which are in the order of time and may overlap.'
+      required: [from_ms, to_ms, kind, text]
       properties:
         from_ms: {type: [integer, 'null'], format: int64}
         to_ms: {type: integer, format: int64}
+        kind: {type: string, enum: [expired, lost, unavailable, possible], description: 'Only a request that names an expired time gets `expired`. Events that are `unavailable` may come back.'}
         text: {type: string}
     Record:
       type: object
@@ -1685,6 +1687,7 @@ components:
             kept_from_ms: {type: [integer, 'null'], format: int64}
             lacks_rights: {type: boolean}
             missing: {$ref: '#/components/schemas/MissingPeriod'}
+            missing_periods: {type: array, items: {$ref: '#/components/schemas/MissingPeriod'}}
             topics: {type: array, items: {type: string}}
     Logbook:
       allOf:

@@ -80,9 +80,7 @@ Result<std::vector<OffsetBounds>> Archive::State::bounds_of(const lake::DataFile
 
 bool Archive::has_table() const { return state_->table.has_value(); }
 
-const std::optional<MissingPeriod>& Archive::missing() const { return state_->missing; }
-
-const std::optional<MissingPeriod>& Archive::missing_by_restore() const { return state_->missing_by_restore; }
+std::optional<MissingPeriod> Archive::missing() const { return as_one(state_->missing); }
 
 const std::vector<lake::LostRows>& Archive::lost_rows() const { return state_->lost; }
 

@@ -114,9 +114,9 @@ bool Opening::log_is_whole() const {
 Status Opening::do_without_offers(const Error& why) {
   TRY(read_log_ranges());
   note_missing({}, deleted_until_ms(), why.what);
-  if (why.code != Code::denied || !state_.missing) return Ok{};
-  state_.missing->kind = Kind::possible;
-  state_.missing->cause = fmt::format("if a lake keeps them, let this login read {}", lakes_topic);
+  if (why.code != Code::denied || state_.missing.empty()) return Ok{};
+  state_.missing[0].kind = Kind::possible;
+  state_.missing[0].cause = fmt::format("if a lake keeps them, let this login read {}", lakes_topic);
   return Ok{};
 }
 
@@ -195,6 +195,7 @@ Status Opening::cut_partitions() {
   if (is_ahead && !state_.files.empty())
     note_missing_by_restore(Kind::restored, io::wall_now().value(),
                             "the lake cannot tell which; `edgelog status` has the remedy");
+  state_.follows_lost_table = !holes_of_lost_tables().empty();
   name_holes(holes_beyond_log(), state_);
   // If the log gives everything, a damaged file must not fail the read.
   const auto has_no_rows = [](const Cut& cut) { return cut.rows_below == 0; };
@@ -208,8 +209,11 @@ void Opening::note_unstored_events() {
     newest_ms = std::max(newest_ms.value_or(INT64_MIN), file.times.second / 1000);
   if (positions_.empty()) newest_ms.reset();
   const std::int64_t until_ms = deleted_until_ms();
-  note_missing(newest_ms < until_ms ? newest_ms : std::nullopt, until_ms,
-               "the log has deleted events that the lake has not stored; `edgelog status` says why it is behind");
+  if (newest_ms >= until_ms) newest_ms.reset();
+  const std::string cause =
+      "the log has deleted events that the lake has not stored; `edgelog status` says why it is behind";
+  note_missing(newest_ms, until_ms, cause);
+  state_.unstored.push_back({Kind::deleted, newest_ms.value_or(INT64_MIN), until_ms - device_lead_ms_max, "", cause});
 }
 
 // The lake is preferred only if it has all that the log still has below its position.
@@ -274,13 +278,13 @@ bool Opening::was_restored_since(const KeptTopic& kept) const {
 void Opening::note_possible_rollback(const KeptTopic& kept, const std::string& cause) {
   const auto has_restarted = [&kept](const PartitionInLog& log) { return log.epoch.value() > kept.epoch; };
   const bool is_unchecked = kept.epoch >= 0 && std::ranges::any_of(in_log_, has_restarted);
-  if (!is_unchecked || cluster_.brokers().size() > 1 || state_.missing_by_restore) return;
-  state_.missing_by_restore = MissingPeriod{
-      Kind::possible, INT64_MIN, io::wall_now().value(),
-      fmt::format("events of {} from before the broker's last start may be missing if its disk was rolled back",
-                  state_.topic),
-      cause};
-  if (!state_.missing) state_.missing = state_.missing_by_restore;
+  if (!is_unchecked || cluster_.brokers().size() > 1) return;
+  add_missing(
+      state_.missing,
+      {Kind::possible, INT64_MIN, io::wall_now().value(),
+       fmt::format("events of {} from before the broker's last start may be missing if its disk was rolled back",
+                   state_.topic),
+       cause, true});
 }
 
 std::int64_t Opening::deleted_until_ms() {
@@ -290,35 +294,24 @@ std::int64_t Opening::deleted_until_ms() {
 
 void Opening::note_missing(std::optional<std::int64_t> from_ms, std::int64_t to_ms, const std::string& cause) {
   if (log_is_whole() || to_ms <= state_.selection.from_ms || from_ms >= state_.selection.to_ms) return;
-  if (state_.missing) {
-    from_ms.reset();
-    to_ms = std::max(to_ms, state_.missing->to_ms);
-  }
-  state_.missing = MissingPeriod{Kind::deleted, from_ms.value_or(INT64_MIN), to_ms,
-                                 missing_sentence(state_.topic, from_ms.value_or(INT64_MIN), to_ms), cause};
+  add_missing(state_.missing, {Kind::deleted, from_ms.value_or(INT64_MIN), to_ms,
+                               missing_sentence(state_.topic, from_ms.value_or(INT64_MIN), to_ms), cause});
 }
 
 void Opening::note_missing_by_restore(Kind kind, std::int64_t to_ms, const std::string& cause) {
   constexpr std::int64_t rounding_ms = 60'000;
   if (to_ms == 0 || to_ms <= state_.selection.from_ms) return;
-  MissingPeriod period{kind, INT64_MIN, to_ms,
-                       fmt::format("events of {} from before {} may be missing, since the log was restored",
-                                   state_.topic, minute_in_utc(to_ms + rounding_ms)),
-                       cause};
-  state_.missing_by_restore = period;
-  if (state_.missing && state_.missing->from_ms == INT64_MIN && state_.missing->to_ms >= to_ms) return;
-  if (state_.missing) {
-    period.kind = state_.missing->kind;
-    period.to_ms = std::max(to_ms, state_.missing->to_ms);
-    period.sentence = state_.missing->sentence + ", and " + period.sentence;
-  }
-  state_.missing = period;
+  add_missing(state_.missing, {kind, INT64_MIN, to_ms,
+                               fmt::format("events of {} from before {} may be missing, since the log was restored",
+                                           state_.topic, minute_in_utc(to_ms + rounding_ms)),
+                               cause, true});
 }
 
 }  // namespace
 
 Result<Archive> Archive::open(Cluster& cluster, const std::string& topic, lake::Selection selection, Prefer prefer) {
-  auto state = std::make_shared<State>(State{topic, std::move(selection), cluster.options().shows});
+  auto state = std::make_shared<State>(
+      State{topic, std::move(selection), cluster.options().shows, TakenBack(cluster.options())});
   TRY(Opening(cluster, *state, prefer).run());
   return Archive(std::move(state));
 }

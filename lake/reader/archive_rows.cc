@@ -27,7 +27,8 @@ std::size_t end_of_equal_cells(const lake::Rows& rows, std::size_t column, std::
 // columns.
 class Sieve {
  public:
-  Sieve(const Archive::State& state, const lake::Piece& piece, const std::optional<Range>& range)
+  Sieve(const Archive::State& state, const lake::Piece& piece, const std::optional<Range>& range,
+        bool may_be_taken_back)
       : state_(state), range_(range), stored_ms_(lake::stored_ms_of(piece.file->described)) {
     const lake::parquet::Group& group = *piece.group;
     if (state.shows)
@@ -36,6 +37,8 @@ class Sieve {
       add(&Sieve::sift_by_key, {fixed::site, fixed::device});
     if (!state.selection.has_all_times_of(group)) add(&Sieve::sift_by_time, {state.selection.time_column()});
     if (range || !is_below_cuts(group)) add(&Sieve::sift_by_offset, {fixed::partition, fixed::offset});
+    if (may_be_taken_back)
+      add(&Sieve::sift_taken_back, {fixed::partition, fixed::offset, fixed::arrival_time, state.producer_column});
   }
 
   const std::set<std::size_t>& columns() const { return columns_; }
@@ -106,6 +109,16 @@ class Sieve {
     });
   }
 
+  void sift_taken_back(const lake::Rows& rows, Kept& kept) const {
+    std::erase_if(kept, [&](std::uint32_t row) {
+      const RecordPlace place{PartitionIndex{static_cast<std::int32_t>(rows.cell(fixed::partition, row).value_or(0))},
+                              rows.cell(fixed::offset, row).value_or(0),
+                              rows.cell(fixed::arrival_time, row).value_or(-1000) / 1000,
+                              ProducerId{rows.cell(state_.producer_column, row).value_or(no_producer.value())}};
+      return state_.taken_back.has(state_.topic, place);
+    });
+  }
+
   const Archive::State& state_;
   const std::optional<Range> range_;
   const std::int64_t stored_ms_;
@@ -116,7 +129,12 @@ class Sieve {
 Result<lake::Rows> read_sifted(const Archive::State& state, const lake::Piece& piece,
                                std::span<const std::size_t> columns, const std::optional<Range>& range) {
   ASSERT(state.table.has_value());
-  const Sieve sieve(state, piece, range);
+  const lake::parquet::Group& group = *piece.group;
+  const auto may_be_taken_back = state.taken_back.may_have(
+      state.topic,
+      {group.span_of(fixed::partition), group.span_of(fixed::offset), group.span_of(state.producer_column)});
+  TRY(may_be_taken_back);
+  const Sieve sieve(state, piece, range, *may_be_taken_back);
   std::set<std::size_t> fetched = sieve.columns();
   fetched.insert(columns.begin(), columns.end());
   auto rows = lake::read_piece(state.table->folder, state.table->metadata.columns, piece, fetched);

@@ -29,13 +29,17 @@ struct Archive::State {
   std::string topic;
   lake::Selection selection;
   decltype(ClusterOptions::shows) shows;
+  TakenBack taken_back;
 
   std::optional<RemoteTable> table = {};
   std::size_t producer_column = lake::no_column;
   std::vector<lake::DataFile> files = {};
   std::vector<Cut> cuts = {};  // By partition. There are none without a table.
   std::vector<lake::LostRows> lost = {};
-  std::optional<MissingPeriod> missing = {}, missing_by_restore = {};
+  bool follows_lost_table = false;  // What that one had is named as a hole.
+  MissingPeriods missing = {};
+  // The times of arrival whose records the log deleted before the table had them, whatever the selection is.
+  MissingPeriods unstored = {};
 
   const Cut& cut(std::int64_t partition) const;
   Result<lake::OpenFile> open(const lake::DataFile& file) const;

@@ -6,18 +6,18 @@ namespace edgelog::ops {
 namespace {
 
 // The chart of one device also lists its other fields.
-Result<Archive> read_archive(Cluster& cluster, const Search& search, Prefer prefer, SeriesByKey& series) {
+Result<History> read_archive(Cluster& cluster, const Search& search, Prefer prefer, SeriesByKey& series) {
   lake::Selection selection = selection_of(search);
   selection.keys.clear();
   for (const auto& [key, one] : series) selection.keys.push_back(key);
-  auto archive = Archive::open(cluster, search.topic, std::move(selection), prefer);
-  if (!archive) return archive;
+  auto history = History::open(cluster, search.topic, std::move(selection), prefer);
+  if (!history) return history;
   std::vector<std::string> fields;
   if (series.size() > 1) fields = {series.begin()->second.field()};
-  TRY(visit_numbers(*archive, fields, [&series](const ArchivedNumber& number) {
+  TRY(visit_numbers(history->archive(), fields, [&series](const ArchivedNumber& number) {
     series.find(number.key)->second.add_number(number.field, number.at_ms, number.value, number.is_state);
   }));
-  return archive;
+  return history;
 }
 
 }  // namespace
@@ -26,15 +26,15 @@ Result<Archive> read_archive(Cluster& cluster, const Search& search, Prefer pref
 Status ChartReading::begin(std::vector<Range>& ranges) {
   SeriesByKey empty;
   for (const auto& [key, one] : series_) empty.try_emplace(key, one.field(), one.step_ms());
-  auto archive = read_archive(cluster_, search_, Prefer::lake, series_);
-  if (!archive && archive.error().code != Code::timeout) {
+  auto history = read_archive(cluster_, search_, Prefer::lake, series_);
+  if (!history && history.error().code != Code::timeout) {
     series_.swap(empty);
-    archive = read_archive(cluster_, search_, Prefer::log, series_);
+    history = read_archive(cluster_, search_, Prefer::log, series_);
   }
-  if (!archive) return archive.error();
+  if (!history) return history.error();
   look_back_.keep_to_log(ranges);
-  archive->leave_to_log(ranges);
-  look_back_.adopt(cluster_, search_, *archive);
+  history->archive().leave_to_log(ranges);
+  look_back_.adopt(cluster_, search_, *history);
   return Ok{};
 }
 

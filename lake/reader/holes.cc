@@ -4,7 +4,6 @@
 
 #include <algorithm>
 
-#include "common/text/iso8601.h"
 #include "lake/reader/archive_state.h"
 #include "ops/model/happened.h"
 
@@ -13,14 +12,9 @@ namespace {
 
 using Cause = lake::Hole::Cause;
 
-std::string period_in_words(std::int64_t from_ms, std::int64_t to_ms) {
-  const std::string start = from_ms < 0 ? "from before" : fmt::format("between {} and", minute_in_utc(from_ms));
-  return fmt::format("{} {}", start, minute_in_utc(to_ms));
-}
-
 // In the order of time. Those that overlap become one, and the last takes in all that are too many.
 std::vector<lake::Hole> join_holes(std::vector<lake::Hole> holes) {
-  constexpr std::size_t named_max = 4;
+  constexpr std::size_t named_max = 100;
   std::ranges::sort(holes, {}, &lake::Hole::from_ms);
   std::vector<lake::Hole> joined;
   for (const lake::Hole& hole : holes)
@@ -48,32 +42,23 @@ std::string causes_in_words(const std::vector<lake::Hole>& holes) {
 
 }  // namespace
 
-std::string minute_in_utc(std::int64_t ms) { return text::format_iso8601(WallMillis{ms}).substr(0, 16) + 'Z'; }
-
-std::string missing_sentence(const std::string& topic, std::int64_t from_ms, std::int64_t to_ms, bool is_certain) {
-  return fmt::format("events of {} {} {} missing", topic, period_in_words(from_ms, to_ms),
-                     is_certain ? "are" : "may be");
-}
-
 void name_holes(std::vector<lake::Hole> holes, Archive::State& state) {
-  constexpr std::int64_t minute_ms = 60'000;  // A period may begin at the minute that the sentence names.
-  for (lake::Hole& hole : holes) hole.to_ms = ((hole.to_ms + device_lead_ms_max) / minute_ms + 1) * minute_ms;
+  for (lake::Hole& hole : holes) {
+    if (hole.cause == Cause::unread)
+      state.unstored.push_back({MissingPeriod::Kind::hole, hole.from_ms, hole.to_ms, "", causes_in_words({hole})});
+    hole.to_ms = next_minute_ms(hole.to_ms + device_lead_ms_max);
+  }
   std::erase_if(holes, [&state](const lake::Hole& hole) {
     return hole.to_ms <= state.selection.from_ms || hole.from_ms >= state.selection.to_ms;
   });
   if (holes.empty()) return;
   const bool is_known = std::ranges::any_of(holes, &lake::Hole::is_certain);
   if (is_known) std::erase_if(holes, [](const lake::Hole& hole) { return !hole.is_certain(); });
-  const std::vector<lake::Hole> joined = join_holes(holes);
-  std::vector<std::string> periods;
-  for (const lake::Hole& hole : joined) periods.push_back(period_in_words(hole.from_ms, hole.to_ms));
-  const std::string sentence =
-      fmt::format("events of {} {} {} missing", state.topic, fmt::join(periods, " and "), is_known ? "are" : "may be");
-  if (state.missing)
-    state.missing->sentence = sentence + ", and " + state.missing->sentence;
-  else
-    state.missing = MissingPeriod{is_known ? MissingPeriod::Kind::hole : MissingPeriod::Kind::possible,
-                                  joined.front().from_ms, joined.back().to_ms, sentence, causes_in_words(holes)};
+  const auto kind = is_known ? MissingPeriod::Kind::hole : MissingPeriod::Kind::possible;
+  for (const lake::Hole& hole : join_holes(holes))
+    add_missing(state.missing,
+                {kind, hole.from_ms, hole.to_ms, missing_sentence(state.topic, hole.from_ms, hole.to_ms, is_known),
+                 causes_in_words(holes)});
 }
 
 }  // namespace edgelog::ops

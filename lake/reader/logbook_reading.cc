@@ -114,12 +114,14 @@ Status LogbookReading::open_part(Cluster& cluster, Part& part, Search& search, L
   }
   search.happened.from_ms = subject_.from_ms - look_back_ms;
   TRY(look_back.open(cluster, search, part.ranges));
-  if (const auto found = look_back.missing(); found && found->to_ms > subject_.from_ms) missing_ = found;
+  // The logbook states the retention of its topics itself.
+  for (const MissingPeriod& found : look_back.missing())
+    if (found.to_ms > subject_.from_ms && found.kind != MissingPeriod::Kind::expired) add_missing(missing_, found);
   return Ok{};
 }
 
 Result<bool> LogbookReading::read_part(Cluster& cluster, Part& part, Instant deadline) {
-  const Filter filter{is_key_of(subject_.site, subject_.door) ? subject_.door : subject_.site + '/'};
+  const Filter filter{is_key_of(subject_.site, subject_.door) ? subject_.door + '*' : subject_.site + '/'};
   Search search{.topic = part.topic, .filter = filter, .newest_first = true, .within = {subject_.site}};
   LookBack look_back = part.look_back;
   TRY(open_part(cluster, part, search, look_back));

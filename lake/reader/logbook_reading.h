@@ -39,7 +39,7 @@ class LogbookReading {
   // Of each topic that a lake keeps, the time before which it may lack events.
   const std::map<std::string, std::int64_t>& in_lake_since() const { return in_lake_since_; }
   // What the lake could not give.
-  const std::optional<MissingPeriod>& missing() const { return missing_; }
+  const MissingPeriods& missing() const { return missing_; }
 
  private:
   struct Part {
@@ -66,7 +66,7 @@ class LogbookReading {
   std::set<std::string> topics_;
   std::deque<Part> parts_;
   std::map<std::string, std::int64_t> in_lake_since_;
-  std::optional<MissingPeriod> missing_;
+  MissingPeriods missing_;
   bool lacks_rights_ = false;
   json::Reader json_;
   std::vector<json::Field> fields_;

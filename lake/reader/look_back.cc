@@ -8,8 +8,8 @@
 namespace edgelog::ops {
 namespace {
 
-bool lacks_deleted_events(const Archive& archive) {
-  return archive.missing() && archive.missing()->kind == MissingPeriod::Kind::deleted;
+bool lacks_deleted_events(const MissingPeriods& missing) {
+  return std::ranges::count(missing, MissingPeriod::Kind::deleted, &MissingPeriod::kind) > 0;
 }
 
 // Whether one of the cursors is behind all lost rows, and no older than that.
@@ -27,11 +27,13 @@ bool all_take_lost_rows(std::span<const Bookmark> cursors, AllLostRows lost) {
 lake::Selection selection_of(const Search& search) {
   using Clock = lake::Selection::Clock;
   lake::Selection selection{.within = search.within,
-                            .key_prefix = search.filter.key,
+                            .key_prefix = std::string(search.filter.key_start()),
                             .from_ms = search.period().from_ms,
                             .to_ms = search.period().to_ms,
                             .clock = search.happened == sites::Period{} ? Clock::arrival_time : Clock::event_time};
   if (search.filter.whole_key) selection.keys = {search.filter.key};
+  if (selection.within.empty() && !search.filter.key_path().empty())
+    selection.within.emplace_back(search.filter.key_path());
   return selection;
 }
 
@@ -77,7 +79,7 @@ Status LookBack::open(Cluster& cluster, Search& search, std::vector<Range>& rang
     keep_to_log(ranges);
     return Ok{};
   }
-  TRY(open_archive(cluster));
+  TRY(open_history(cluster));
   lost_ = archive_->lost_rows();
   if (!lost_.empty() && all_take_lost_rows(cursors, lost_)) add_lost_ranges(ranges, cursors);
   if (archive_->files().empty()) keep_to_log(ranges);
@@ -100,19 +102,24 @@ void LookBack::add_lost_ranges(std::vector<Range>& ranges, std::span<const Bookm
   ranges.insert(ranges.end(), more.begin(), more.end());
 }
 
-void LookBack::adopt(const Cluster& cluster, Search& search, Archive archive) {
+void LookBack::adopt(const Cluster& cluster, Search& search, const History& history) {
   attach(cluster, search);
   need_ = Need::all_rows;
-  archive_ = std::move(archive);
+  keep(history);
   if (archive_->lost_rows().empty()) return;
   refills_ = Refills::from_rows;
   lost_until_ms_ = archive_->lost_rows().back().noticed_ms;
 }
 
-Status LookBack::open_archive(Cluster& cluster) {
-  auto archive = Archive::open(cluster, topic_, selection_, Prefer::log);
-  if (!archive) return archive.error();
-  archive_ = std::move(*archive);
+void LookBack::keep(const History& history) {
+  archive_ = history.archive();
+  missing_ = history.missing();
+}
+
+Status LookBack::open_history(Cluster& cluster) {
+  const auto history = History::open(cluster, topic_, selection_, Prefer::log);
+  TRY(history);
+  keep(*history);
   return Ok{};
 }
 
@@ -120,15 +127,15 @@ Status LookBack::open_archive(Cluster& cluster) {
 void LookBack::open_for_refills() {
   Cluster cluster(login_);
   const Status reached = cluster.refresh(topic_);
-  auto archive = reached ? Archive::open(cluster, topic_, selection_, Prefer::log) : reached.error();
-  if (archive && archive->has_table()) {
-    for_refills_ = std::move(*archive);
+  const auto history = reached ? History::open(cluster, topic_, selection_, Prefer::log) : reached.error();
+  if (history && history->archive().has_table()) {
+    for_refills_ = history->archive();
     return;
   }
   refills_ = Refills::from_log;
   has_gone_back_ = true;
   need_ = Need::lost_rows;
-  if (archive) archive_ = std::move(*archive);  // It says why.
+  if (history) keep(*history);  // It says why.
 }
 
 // A batch whose acknowledgement died with the server comes again without the header.
@@ -141,8 +148,8 @@ bool LookBack::repeats(const EventView& event) {
 }
 
 Status LookBack::renew(Cluster& cluster) {
-  TRY(open_archive(cluster));
-  return lacks_deleted_events(*archive_) ? archive_->missing()->error() : Status(Ok{});
+  TRY(open_history(cluster));
+  return lacks_deleted_events(missing_) ? as_one(missing_)->error() : Status(Ok{});
 }
 
 std::vector<std::int64_t> LookBack::positions(std::span<const Range> ranges, RangeSide side) const {
@@ -150,13 +157,16 @@ std::vector<std::int64_t> LookBack::positions(std::span<const Range> ranges, Ran
                                         : std::vector<std::int64_t>();
 }
 
-std::optional<MissingPeriod> LookBack::missing() const {
-  if (!archive_ || need_ == Need::nothing) return std::nullopt;
-  return need_ == Need::all_rows ? archive_->missing() : archive_->missing_by_restore();
+MissingPeriods LookBack::missing() const {
+  MissingPeriods needed = missing_;
+  std::erase_if(needed, [this](const MissingPeriod& period) {
+    return need_ == Need::nothing || (need_ == Need::lost_rows && !period.is_of_restore);
+  });
+  return needed;
 }
 
 bool LookBack::makes_up_for_retention() const {
-  return archive_ && archive_->has_table() && !lacks_deleted_events(*archive_) && archive_->complete_since_ms() == 0;
+  return archive_ && archive_->has_table() && !lacks_deleted_events(missing_) && archive_->complete_since_ms() == 0;
 }
 
 std::int64_t LookBack::end(PartitionIndex partition) const {

@@ -1,6 +1,6 @@
 #pragma once
-// Lets a search reach back into the lake. Its ranges then begin below the log's start, so cursors stay offsets.
-// The rows that restores took from the log get further ranges.
+// Lets a search read a topic's History in the order of offsets. Its ranges then begin below the log's start, so cursors
+// stay offsets. The rows that restores took from the log get further ranges.
 //
 //   look_back.widen(ranges);                    // those of ranges_since()
 //   ...                                         // cursors narrow them
@@ -8,7 +8,7 @@
 //   Scan scan(cluster, search, ranges);
 //
 // It must outlive the scan. One thread.
-#include "lake/reader/archive.h"
+#include "lake/reader/history.h"
 #include "lake/reader/lost_ranges.h"
 #include "ops/kafka/scan.h"
 
@@ -28,14 +28,14 @@ class LookBack final : public EarlierEvents {
   // Makes this the search's source of earlier events, and adds the lost ranges, unless `ranges` has them from an
   // earlier step. Without a table it keeps the ranges to the log. It asks nobody if the cursors have left the lake.
   Status open(Cluster& cluster, Search& search, std::vector<Range>& ranges, std::span<const Bookmark> cursors = {});
-  // Instead of open(), for a caller who reads all rows of this archive itself.
-  void adopt(const Cluster& cluster, Search& search, Archive archive);
+  // Instead of open(), for a caller who reads all rows of this history itself.
+  void adopt(const Cluster& cluster, Search& search, const History& history);
 
   // For the next cursor's Bookmark::positions. Lost rows without a range count as passed.
   std::vector<std::int64_t> positions(std::span<const Range> ranges, RangeSide side) const;
   // Whether events of lost rows may come a second time, because the lake that gave them does not answer.
   bool has_gone_back() const { return has_gone_back_; }
-  std::optional<MissingPeriod> missing() const;
+  MissingPeriods missing() const;
   // Whether open() has found a table that got all that the log has deleted.
   bool makes_up_for_retention() const;
 
@@ -53,7 +53,8 @@ class LookBack final : public EarlierEvents {
 
   void attach(const Cluster& cluster, Search& search);
   Need need_of(const std::vector<Range>& ranges, std::span<const Bookmark> cursors) const;
-  Status open_archive(Cluster& cluster);
+  Status open_history(Cluster& cluster);
+  void keep(const History& history);
   void open_for_refills();
   void add_lost_ranges(std::vector<Range>& ranges, std::span<const Bookmark> cursors);
 
@@ -65,6 +66,7 @@ class LookBack final : public EarlierEvents {
   lake::Selection selection_;
   std::optional<Archive> archive_;
   std::optional<Archive> for_refills_;  // Without archive_, the first possible repeat opens this one.
+  MissingPeriods missing_;
   std::vector<lake::LostRows> lost_;
   std::int64_t lost_until_ms_ = 0;
   Need need_ = Need::nothing;

@@ -1,10 +1,13 @@
 #include "ops/adapters/site_zones.h"
 
+#include <fmt/core.h>
+
 #include <cstdlib>
 #include <filesystem>
 #include <fstream>
 
 #include "common/fleet/records.h"
+#include "common/text/numbers.h"
 #include "ops/adapters/zones.h"
 #include "ops/kafka/follower.h"
 #include "ops/model/building.h"
@@ -34,9 +37,18 @@ std::string configured_zone() {
   return name;
 }
 
-// Sites must not seem to differ by these spellings.
+// TZ may state a fixed offset, as "CET-1" does. The database has a zone for each whole hour, with the same sign.
+std::string zone_of_offset(const std::string& given) {
+  const std::size_t letters = given.find_first_not_of("ABCDEFGHIJKLMNOPQRSTUVWXYZ");
+  if (letters < 3 || letters == std::string::npos) return given;
+  const auto hours = text::to_number<int>(std::string_view(given).substr(letters + (given[letters] == '+' ? 1 : 0)));
+  if (!hours) return given;
+  return *hours == 0 ? "UTC" : fmt::format("Etc/GMT{:+}", *hours);
+}
+
+// Sites must not seem to differ by the two names of UTC.
 std::string known_zone(const std::string& name) {
-  if (name == "UTC0" || name == "Etc/UTC") return "UTC";
+  if (name == "Etc/UTC") return "UTC";
   return minutes_in_zone(name) ? name : "";
 }
 
@@ -64,6 +76,6 @@ Result<SiteZones> read_site_zones(const ClusterOptions& login) {
   return zones;
 }
 
-std::string machine_zone() { return known_zone(configured_zone()); }
+std::string machine_zone() { return known_zone(zone_of_offset(configured_zone())); }
 
 }  // namespace edgelog::ops

@@ -25,14 +25,14 @@ std::shared_ptr<const Snapshot> Watcher::snapshot() const {
   return snapshot_;
 }
 
-History Watcher::throughput() const {
+Timeline Watcher::throughput() const {
   const std::lock_guard lock(mutex_);
   return throughput_;
 }
 
-History Watcher::lag(const std::string& group) const {
+Timeline Watcher::lag(const std::string& group) const {
   const std::lock_guard lock(mutex_);
-  return lags_.contains(group) ? lags_.at(group) : History{};
+  return lags_.contains(group) ? lags_.at(group) : Timeline{};
 }
 
 void Watcher::refresh_soon() const {
@@ -86,7 +86,7 @@ void Watcher::record_history(Snapshot& snapshot) {
     std::erase_if(lags_, [&](const auto& entry) { return !find_named(snapshot.groups, entry.first); });
   for (Group& group : snapshot.groups) {
     if (group.lag_ms < 0 || (lags_.size() >= groups_max && !lags_.contains(group.name))) continue;
-    History& history = lags_[group.name];
+    Timeline& history = lags_[group.name];
     history.add({snapshot.at_ms, {static_cast<double>(group.lag), static_cast<double>(group.lag_ms)}});
     if (group.lag_ms > trend_after_ms) group.trend = history.trend();
   }

@@ -8,7 +8,7 @@
 
 #include "common/http/admin.h"
 #include "ops/kafka/survey.h"
-#include "ops/model/history.h"
+#include "ops/model/timeline.h"
 
 namespace edgelog::ops {
 
@@ -27,8 +27,8 @@ class Watcher {
   const http::Readiness& readiness() const { return readiness_; }
   // While the log does not answer: the last figures, with `log_error`.
   std::shared_ptr<const Snapshot> snapshot() const;
-  History throughput() const;                   // events per second, backlog at the sites
-  History lag(const std::string& group) const;  // in events, in milliseconds
+  Timeline throughput() const;                   // events per second, backlog at the sites
+  Timeline lag(const std::string& group) const;  // in events, in milliseconds
   // Takes the next snapshot as soon as `edgelog watch` may have acted on a change.
   void refresh_soon() const;
 
@@ -44,8 +44,8 @@ class Watcher {
   mutable bool hurried_ = false;
   std::atomic<bool> stopping_{false};
   std::shared_ptr<const Snapshot> snapshot_ = std::make_shared<Snapshot>();
-  History throughput_;
-  std::map<std::string, History> lags_;
+  Timeline throughput_;
+  std::map<std::string, Timeline> lags_;
   std::thread thread_;
 };
 

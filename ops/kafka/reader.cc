@@ -37,6 +37,48 @@ Error unread(const std::string& topic, const Range& range, const Error& cause) {
   return {cause.code, fmt::format("{}: {}", range_text(topic, range), cause.what)};
 }
 
+Result<bool> visit_batch(Bytes batch, const record::BatchHeader& header, Range& range, const Reader::Visit& visit,
+                         record::Scratch& scratch) {
+  auto records = record::open_records(batch, header, scratch, record::Limits{}.plain_bytes_max);
+  if (!records) return records.error();
+  const bool append_time = header.has(record::attribute::log_append_time);
+  for (EventView event{range.partition}; records->next(event.record);) {
+    event.offset = header.base_offset.value() + event.record.offset_delta;
+    if (event.offset >= range.to) return true;
+    // A copy of a topic has another producer, but the first record of each batch keeps its header.
+    event.from_agent = event.from_agent || is_agent_producer_id(header.producer_id) ||
+                       (!header.transactional() && record::find_header(event.record, uplink::header_origin));
+    if (event.offset < range.from || event.is_fence()) continue;
+    event.time_ms = append_time ? header.max_timestamp : header.base_timestamp + event.record.timestamp_delta;
+    event.producer = header.producer_id;
+    range.from = event.offset + 1;
+    if (!visit(event)) return false;
+  }
+  if (!records->ok()) return Error{Code::corrupt, "malformed record"};
+  return true;
+}
+
+RecordBounds bounds_of_batch(PartitionIndex partition, const record::BatchHeader& header) {
+  return {{partition.value(), partition.value()},
+          {header.base_offset.value(), header.next_offset().value() - 1},
+          {header.producer_id.value(), header.producer_id.value()}};
+}
+
+// Every record that a Reader gives passes here. False: `visit` has had enough.
+Result<bool> visit_kept(std::string_view topic, Bytes batch, const record::BatchHeader& header, Range& range,
+                        const TakenBack& taken_back, const Reader::Visit& visit, record::Scratch& scratch) {
+  const auto is_affected = taken_back.may_have(topic, bounds_of_batch(range.partition, header));
+  TRY(is_affected);
+  const auto unless_taken_back = [&](const EventView& event) {
+    return taken_back.has(topic, {event.partition, event.offset, event.time_ms, event.producer}) || visit(event);
+  };
+  auto more = *is_affected ? visit_batch(batch, header, range, unless_taken_back, scratch)
+                           : visit_batch(batch, header, range, visit, scratch);
+  if (more) return more;
+  return Error{Code::corrupt,
+               fmt::format("{} {}:{}: {}", topic, range.partition.value(), range.from, more.error().what)};
+}
+
 }  // namespace
 
 Result<std::int64_t> disk_start(Cluster& cluster, const std::string& topic, PartitionIndex partition) {
@@ -106,6 +148,11 @@ Result<Reader::Fetched> Reader::fetch_conclusive(const std::string& topic, const
   }
 }
 
+const TakenBack& Reader::taken_back() {
+  if (!taken_back_) taken_back_.emplace(cluster_.options());
+  return *taken_back_;
+}
+
 bool Reader::hides(const std::string& topic, const record::BatchHeader& batch) const {
   if (skips_copies_ && uplink::is_import_producer_id(batch.producer_id)) return true;
   if (skips_copies_ && batch.producer_epoch == copy_epoch && !batch.transactional()) return true;
@@ -139,7 +186,7 @@ Status Reader::read_some(const std::string& topic, Range& range, const Visit& vi
   const auto& shows = cluster_.options().shows;
   const Visit visit_shown = [&](const EventView& one) { return !shows(topic, one.producer, one.key()) || visit(one); };
   const TakeBatch take = [&](Bytes batch, const record::BatchHeader& header) {
-    return read_batch(batch, header, range, shows ? visit_shown : visit, scratch_);
+    return visit_kept(topic, batch, header, range, taken_back(), shows ? visit_shown : visit, scratch_);
   };
   return read_batches(topic, range, take, bytes_max);
 }
@@ -149,12 +196,12 @@ Status Reader::read_packed(const std::string& topic, Range& range, const TakeBat
   return retrying(topic, range, [&] { return read_batches(topic, range, take, bytes_max); });
 }
 
-Status Reader::unpack(Bytes batches, Range range, const Visit& visit) {
+Status Reader::unpack(std::string_view topic, Bytes batches, Range range, const TakenBack& taken_back,
+                      const Visit& visit) {
   record::Scratch scratch;
   while (const auto batch = record::next_batch(batches)) {
-    const auto more = read_batch(*batch, *record::parse_header(*batch), range, visit, scratch);
-    if (!more)
-      return Error{Code::corrupt, fmt::format("{}:{}: {}", range.partition.value(), range.from, more.error().what)};
+    const auto more = visit_kept(topic, *batch, *record::parse_header(*batch), range, taken_back, visit, scratch);
+    TRY(more);
     if (!*more) break;
   }
   return Ok{};
@@ -179,11 +226,8 @@ Status Reader::read_batches(const std::string& topic, Range& range, const TakeBa
     // A control batch outside a transaction stands for one that the broker has left out.
     if (!header->control() || header->transactional())
       received_ += std::max<std::int64_t>(0, std::min(range.to, header->next_offset().value()) - first);
-    const Result<bool> is_hidden =
-        aborted.hides(*header) || hides(topic, *header) ? true : undone_.has(cluster_, header->producer_id);
-    TRY(is_hidden);
-    const Result<bool> more = *is_hidden ? true : take(*batch, *header);
-    if (!more) return Error{Code::corrupt, place() + ": " + more.error().what};
+    const Result<bool> more = aborted.hides(*header) || hides(topic, *header) ? true : take(*batch, *header);
+    TRY(more);
     if (!*more) return Ok{};
     range.from = std::clamp(header->next_offset().value(), range.from, range.to);
   }
@@ -221,27 +265,6 @@ Status Reader::skip_deleted(const std::string& topic, Range& range) {
   was_overtaken_ = true;
   range.from = std::min((*starts)[at], range.to);
   return Ok{};
-}
-
-Result<bool> Reader::read_batch(Bytes batch, const record::BatchHeader& header, Range& range, const Visit& visit,
-                                record::Scratch& scratch) {
-  auto records = record::open_records(batch, header, scratch, record::Limits{}.plain_bytes_max);
-  if (!records) return records.error();
-  const bool append_time = header.has(record::attribute::log_append_time);
-  for (EventView event{range.partition}; records->next(event.record);) {
-    event.offset = header.base_offset.value() + event.record.offset_delta;
-    if (event.offset >= range.to) return true;
-    // A copy of a topic has another producer, but the first record of each batch keeps its header.
-    event.from_agent = event.from_agent || is_agent_producer_id(header.producer_id) ||
-                       (!header.transactional() && record::find_header(event.record, uplink::header_origin));
-    if (event.offset < range.from || event.is_fence()) continue;
-    event.time_ms = append_time ? header.max_timestamp : header.base_timestamp + event.record.timestamp_delta;
-    event.producer = header.producer_id;
-    range.from = event.offset + 1;
-    if (!visit(event)) return false;
-  }
-  if (!records->ok()) return Error{Code::corrupt, "malformed record"};
-  return true;
 }
 
 }  // namespace edgelog::ops

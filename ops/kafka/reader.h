@@ -1,9 +1,9 @@
 #pragma once
 // Reads events by offset, without a consumer group. Checks each batch's CRC, and leaves out fences, transaction markers
-// and the records of aborted transactions and undone imports.
+// and the records of aborted transactions, and what was taken back.
 #include "common/sites/selection.h"
 #include "ops/kafka/cluster.h"
-#include "ops/kafka/undone.h"
+#include "ops/kafka/taken_back.h"
 #include "ops/model/event.h"
 
 namespace edgelog::ops {
@@ -38,10 +38,11 @@ class Reader {
   Status read_retrying(const std::string& topic, Range& range, const Visit& visit, std::int64_t bytes_max = 1 << 20);
   // Gets a checked batch, which any thread can unpack(). False: stop before this batch.
   using TakeBatch = std::function<Result<bool>(Bytes batch, const record::BatchHeader& header)>;
-  // As read_retrying(), but by whole batches. It is not for viewers.
+  // As read_retrying(), but by whole batches, which still have what was taken back. It is not for viewers.
   Status read_packed(const std::string& topic, Range& range, const TakeBatch& take, std::int64_t bytes_max);
   // Visits the events of `range` in batches that read_packed() gave.
-  static Status unpack(Bytes batches, Range range, const Visit& visit);
+  static Status unpack(std::string_view topic, Bytes batches, Range range, const TakenBack& taken_back,
+                       const Visit& visit);
   // When the broker ended the transaction that `producer` has open at `range.from`. If one fetch does not reach the
   // marker, it returns nothing and moves `range.from` on; to the range's end if there is no such transaction.
   std::optional<std::int64_t> marker_time(const std::string& topic, Range& range, ProducerId producer,
@@ -63,6 +64,8 @@ class Reader {
   std::optional<std::int64_t> bucket_end() const { return bucket_end_; }
   // Leaves out the events that `edgelog restore --topic` wrote.
   void skip_copies() { skips_copies_ = true; }
+  // Uses this list instead of reading its own, so that one answer has one list.
+  void share(TakenBack taken_back) { taken_back_ = std::move(taken_back); }
 
  private:
   struct Fetched;
@@ -72,13 +75,12 @@ class Reader {
   Status skip_deleted(const std::string& topic, Range& range);
   Status read_batches(const std::string& topic, Range& range, const TakeBatch& take, std::int64_t bytes_max);
   Status retrying(const std::string& topic, const Range& range, const std::function<Status()>& read);
-  static Result<bool> read_batch(Bytes batch, const record::BatchHeader& header, Range& range, const Visit& visit,
-                                 record::Scratch& scratch);
+  const TakenBack& taken_back();
 
   Cluster& cluster_;
   const Isolation isolation_;
   record::Scratch scratch_;
-  UndoneImports undone_;
+  std::optional<TakenBack> taken_back_;
   std::optional<Instant> bucket_deadline_;
   std::optional<std::int64_t> bucket_end_;
   std::vector<sites::Tag> tags_;

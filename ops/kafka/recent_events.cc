@@ -58,7 +58,8 @@ Result<EarlierEvents::Step> RecentEvents::read_some(const Search& search, Range&
     return !is_full;
   };
   auto batch = std::ranges::upper_bound(part->batches, rest.from, {}, [](const auto& one) { return one->next; });
-  for (; batch != part->batches.end() && !is_full; ++batch) TRY(Reader::unpack((*batch)->bytes, rest, visit));
+  for (; batch != part->batches.end() && !is_full; ++batch)
+    TRY(Reader::unpack(search.topic, (*batch)->bytes, rest, taken_back_, visit));
   range.from = is_full ? rest.from : rest.to;
   return step;
 }

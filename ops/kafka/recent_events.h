@@ -26,6 +26,7 @@ class RecentEvents final : public EarlierEvents {
   const TailPart* part_at(const Range& range) const;
 
   const ClusterOptions& login_;
+  const TakenBack taken_back_{login_};
   EarlierEvents& other_;
   std::map<PartitionIndex, TailPart> parts_;
 };

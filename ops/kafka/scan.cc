@@ -30,12 +30,10 @@ Result<std::vector<Range>> ranges_since(Cluster& cluster, const std::string& top
   return ranges;
 }
 
-// The prefix "ams-1" also finds the events of ams-10, so it names no site.
 std::vector<sites::Tag> Search::site_tags() const {
   std::vector<sites::Tag> tags;
   for (const std::string& path : within) sites::add_reader_tags(path, tags);
-  if (within.empty() && (filter.whole_key || filter.key.find('/') != std::string::npos))
-    sites::add_reader_tags(sites::path_of(filter.key), tags);
+  if (within.empty() && !filter.key_path().empty()) sites::add_reader_tags(sites::path_of(filter.key), tags);
   return tags;
 }
 

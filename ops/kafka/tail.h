@@ -17,7 +17,7 @@ struct TailBatch {
   std::int64_t next = 0;  // the offset behind it
   SiteHashes sites;
   Buffer bytes;            // as the broker sent them, for Reader::unpack()
-  bool is_import = false;  // It may be undone at any time, so it is not kept.
+  bool is_import = false;  // It is not kept, or each reader would have to ask whether it was undone.
 };
 using TailBatches = std::vector<std::shared_ptr<const TailBatch>>;
 

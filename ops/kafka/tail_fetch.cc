@@ -48,10 +48,12 @@ Status add_tail_batch(TailStep& step, Bytes bytes, const record::BatchHeader& he
                   .sites = {},
                   .bytes = Buffer(bytes.begin(), bytes.end()),
                   .is_import = uplink::is_import_producer_id(header.producer_id)};
-  TRY(Reader::unpack(bytes, {PartitionIndex{0}, step.next, batch.next}, [&batch](const EventView& event) {
-    batch.sites.insert(site_hash(event.key()));
-    return true;
-  }));
+  // It only notes the sites. Each reader of the tail leaves out what was taken back.
+  TRY(Reader::unpack("", bytes, {PartitionIndex{0}, step.next, batch.next}, TakenBack(),
+                     [&batch](const EventView& event) {
+                       batch.sites.insert(site_hash(event.key()));
+                       return true;
+                     }));
   if (!batch.sites.empty()) step.batches.push_back(std::make_shared<const TailBatch>(std::move(batch)));
   return Ok{};
 }

@@ -1,6 +1,6 @@
 #pragma once
-// The imports that `edgelog import --undo` has taken back. The log keeps their batches, and every Reader skips them.
-// Their topic holds only producer ids, so any reader may read it (docs/internals/formats.md, "Imports").
+// The imports that `edgelog import --undo` has taken back. The log keeps their batches, and TakenBack hides them.
+// Their topic holds only producer ids and times, so any reader may read it (docs/internals/formats.md, "Imports").
 #include <set>
 
 #include "ops/kafka/cluster.h"
@@ -8,19 +8,18 @@
 namespace edgelog::ops {
 
 inline constexpr const char* undone_topic = "edgelog.undone";
+inline constexpr const char* expiry_mark_prefix = "expired/";
 
 // It has a connection of its own, so the caller may be in the middle of a response.
-Result<std::set<ProducerId>> read_undone(const Cluster& like);
+Result<std::set<ProducerId>> read_undone(const ClusterOptions& login);
+inline Result<std::set<ProducerId>> read_undone(const Cluster& like) { return read_undone(like.options()); }
 // It may be repeated. The cluster knows all topics.
 Status mark_undone(Cluster& cluster, ProducerId import);
 
-// Reads the list once, at the first batch of an import. One thread.
-class UndoneImports {
- public:
-  Result<bool> has(const Cluster& cluster, ProducerId producer);
-
- private:
-  std::optional<std::set<ProducerId>> known_;
-};
+// Once a topic's retention is raised, its settings no longer tell what the shorter one has deleted. So the same topic
+// keeps the time before which that may have happened. It is 0 if none was stored.
+Result<std::int64_t> read_expiry_mark(const ClusterOptions& login, const std::string& topic);
+// The cluster knows all topics.
+Status write_expiry_mark(Cluster& cluster, const std::string& topic, std::int64_t until_ms);
 
 }  // namespace edgelog::ops

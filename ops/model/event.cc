@@ -4,8 +4,16 @@
 
 #include "common/text/utf8.h"
 #include "common/uplink/names.h"
+#include "ops/model/building.h"
 
 namespace edgelog::ops {
+namespace {
+
+bool asks_for_prefix(const Filter& filter) {
+  return !filter.whole_key && (filter.key.empty() || filter.key.ends_with('*') || filter.key.ends_with('/'));
+}
+
+}  // namespace
 
 bool EventView::is_fence() const { return !record.value && record::find_header(record, uplink::header_fence); }
 
@@ -42,9 +50,24 @@ Event copy_event(const EventView& view, std::size_t bytes_max) {
   return event;
 }
 
+std::string_view Filter::key_start() const {
+  return std::string_view(key).substr(0, key.size() - (!whole_key && key.ends_with('*') ? 1 : 0));
+}
+
+std::string_view Filter::key_path() const {
+  if (!asks_for_prefix(*this)) return key;
+  const std::size_t slash = key.rfind('/');
+  return std::string_view(key).substr(0, slash == std::string::npos ? 0 : slash);
+}
+
+bool Filter::has_key(std::string_view other) const {
+  if (whole_key) return other == key;
+  return asks_for_prefix(*this) ? other.starts_with(key_start()) : is_key_of(key, other);
+}
+
 bool Filter::matches(const EventView& event) const {
   if (event.time_ms < from_ms || event.time_ms >= to_ms) return false;
-  if (whole_key ? event.key() != key : !event.key().starts_with(key)) return false;
+  if (!has_key(event.key())) return false;
   return text.is_in(event.value()) || text.is_in(event.key());
 }
 

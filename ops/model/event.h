@@ -42,12 +42,19 @@ struct Event {
 Event copy_event(const EventView& view, std::size_t bytes_max);
 
 struct Filter {
-  std::string key;  // the beginning of the key
-  bool whole_key = false;
-  SearchText text = {};  // a part of the key or the value
+  // It names itself and the keys below it: "ams/flat-2" has "ams/flat-2/door", but not "ams/flat-20". With a final '*'
+  // it is a prefix, and so it is with a final '/'. Empty: all keys.
+  std::string key;
+  bool whole_key = false;  // Only exactly that key, whatever it ends with.
+  SearchText text = {};    // a part of the key or the value
   std::int64_t from_ms = INT64_MIN, to_ms = INT64_MAX;
 
+  bool has_key(std::string_view other) const;
   bool matches(const EventView& event) const;
+  // How each key that matches begins.
+  std::string_view key_start() const;
+  // Each key that matches is this path or lies below it. It is empty for a prefix such as "ams*", which names no site.
+  std::string_view key_path() const;
 };
 
 }  // namespace edgelog::ops

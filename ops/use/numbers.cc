@@ -3,9 +3,9 @@
 #include <cmath>
 
 #include "common/text/numbers.h"
+#include "lake/reader/history.h"
 #include "lake/reader/numbers.h"
 #include "ops/kafka/scan.h"
-#include "ops/kafka/topics.h"
 #include "ops/model/happened.h"
 #include "ops/model/object.h"
 
@@ -21,27 +21,17 @@ void take_numbers_of(const EventView& event, const NumberSearch& search, json::R
       take(event.key(), field, {at_ms, *number});
 }
 
-Status read_log_beyond(const Archive& archive, Cluster& cluster, const NumberSearch& search, const TakeNumber& take) {
-  const std::int64_t from_ms = search.period.from_ms;
-  auto ranges =
-      ranges_since(cluster, search.topic, from_ms > device_lead_ms_max ? from_ms - device_lead_ms_max : at_start);
-  TRY(ranges);
-  archive.leave_to_log(*ranges);
+Status read_numbers_in_log(const History& history, Cluster& cluster, const NumberSearch& search,
+                           const TakeNumber& take) {
   json::Reader json;
   const Reader::Visit visit = [&](const EventView& event) {
     const bool is_wanted =
         search.keys.empty() || std::binary_search(search.keys.begin(), search.keys.end(), event.key());
-    if (is_wanted && !archive.repeats(event)) take_numbers_of(event, search, json, take);
+    if (is_wanted) take_numbers_of(event, search, json, take);
     return true;
   };
-  Reader reader(cluster);
-  reader.select_sites(Search{.topic = search.topic, .filter = {}, .within = search.sites}.site_tags());
-  reader.select_period({from_ms, search.period.to_ms});
-  for (Range& range : *ranges)
-    while (range.size() > 0) TRY(reader.read_retrying(search.topic, range, visit));
-  if (reader.was_overtaken())
-    return Error{Code::timeout, "retention has deleted events while they were read; try again"};
-  return Ok{};
+  return history.read_log(cluster, Search{.topic = search.topic, .filter = {}, .within = search.sites}.site_tags(),
+                          visit);
 }
 
 bool affects(const MissingPeriod& missing, meter::Span shown) {
@@ -53,15 +43,19 @@ bool affects(const MissingPeriod& missing, meter::Span shown) {
 Status read_numbers(Cluster& cluster, const NumberSearch& search, const TakeNumber& take, Unread& missing) {
   const lake::Selection selection{
       .within = search.sites, .keys = search.keys, .from_ms = search.period.from_ms, .to_ms = search.period.to_ms};
-  const auto archive = Archive::open(cluster, search.topic, selection, Prefer::lake);
-  TRY(archive);
-  if (const auto& period = archive->missing(); period && !missing.makes_incomplete && affects(*period, search.shown))
-    missing = {cluster.options().shows ? period->sentence : period->error().what, period->makes_incomplete()};
-  TRY(read_log_beyond(*archive, cluster, search, take));
+  const auto history = History::open(cluster, search.topic, selection, Prefer::lake);
+  TRY(history);
+  MissingPeriods lacked = history->missing();
+  std::erase_if(lacked, [&search](const MissingPeriod& one) { return !affects(one, search.shown); });
+  if (const auto period = as_one(lacked);
+      period && (!missing.makes_incomplete || (missing.has_only_expired && period->makes_incomplete())))
+    missing = {cluster.options().shows ? period->sentence : period->error().what, period->makes_incomplete(),
+               period->kind == MissingPeriod::Kind::expired};
+  TRY(read_numbers_in_log(*history, cluster, search, take));
   const auto take_row = [&take](const ArchivedNumber& number) {
     if (!number.is_state && std::isfinite(number.value)) take(number.key, number.field, {number.at_ms, number.value});
   };
-  return visit_numbers(*archive, search.fields, take_row, Numerals::counted);
+  return visit_numbers(history->archive(), search.fields, take_row, Numerals::counted);
 }
 
 }  // namespace edgelog::ops::use

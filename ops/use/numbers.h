@@ -18,6 +18,7 @@ struct NumberSearch {
 struct Unread {
   std::string sentence;           // empty if there is none
   bool makes_incomplete = false;  // as for a MissingPeriod
+  bool has_only_expired = false;  // Retention has deleted it, as it was meant to.
 };
 
 using TakeNumber = std::function<void(std::string_view key, std::string_view field, meter::Reading reading)>;

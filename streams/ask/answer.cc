@@ -96,10 +96,15 @@ Result<std::string> Answer::file_text() const {
   if (window.empty() && needs_window_)
     return Error{Code::invalid, "--save: this SELECT needs a window to run continuously; add one, such as --window 1h"};
   for (std::size_t source = 0; source < query_.sources.size(); ++source)
-    if (period_.survey(source).reads_overruled_site())
-      return Error{Code::invalid, "--save: a query file has no column site_text; declare the field site there instead"};
+    if (const std::string name = period_.survey(source).renamed_field(); !name.empty())
+      return Error{Code::invalid,
+                   fmt::format("--save: a query file has no column {}; select the other columns, or declare "
+                               "the field {} there instead",
+                               name, field_behind(name))};
   TRY(query_of(question_, period_.topics(), window));
-  return query_file_text(question_, period_.topics(), window);
+  Question saved = question_;
+  if (saved.zone.empty()) saved.zone = "UTC";  // Otherwise the service would choose one.
+  return query_file_text(saved, period_.topics(), window);
 }
 
 std::vector<std::string> Answer::columns() const {
@@ -131,29 +136,39 @@ Status Answer::take_shortcuts() {
   for (std::size_t i = 0; i < query_.sources.size(); ++i)
     if (period_.shortcut(i).folds()) add_partial_columns(query_.sources[i], period_.shortcut(i));
   if (!query_.windows || !open_select_of_query()) return needs_events;
-  Scratch scratch(directory_, query_.scratch);
-  take_result_ = [&, &held = folded_.emplace()](const Output& result) {
-    pack_text(held.tail, result.key);
-    pack_text(held.tail, result.value);
-    return held.tail.size() < query_.resident_bytes_max() / 4 ? Status(Ok{}) : scratch.spill(held);
-  };
-  TRY(run());
+  TRY(run_into(folded_.emplace()));
   // The note on such texts counts them.
   return select_->non_numbers().count() == 0 ? Status(Ok{}) : needs_events;
 }
 
+Status Answer::run_into(Bucket& held) {
+  Scratch scratch(directory_, query_.scratch);
+  take_result_ = [&](const Output& result) {
+    pack_text(held.tail, result.key);
+    pack_text(held.tail, result.value);
+    return held.tail.size() < query_.resident_bytes_max() / 4 ? Status(Ok{}) : scratch.spill(held);
+  };
+  return run();
+}
+
 Result<std::uint64_t> Answer::print() {
+  // Any row may show that a division drops a fraction, so none is printed before the last is known.
+  std::optional<Bucket> unchecked;
+  if (!folded_ && std::ranges::any_of(tokens_of(question_.sql), [](const Token& each) { return each.is("/"); }))
+    TRY(run_into(unchecked.emplace()));
+  if (select_->differences().dropped_fraction) return Error{Code::io, std::string(dropped_fraction_advice)};
+  const std::optional<Bucket>& held = folded_ ? folded_ : unchecked;
   std::set<std::string> times{"time_ms", "window_start_ms", "window_end_ms"};
   for (const ResultField& column : select_->columns())
     if (column.milliseconds) times.insert(column.name);
   Printer printer(question_.format, columns(), std::move(times), query_.zone);
   take_result_ = [&](const Output& result) { return printer.print(result); };
-  const auto print_folded = [&, result = Output{}](std::string_view& rest) mutable {
+  const auto print_held = [&, result = Output{}](std::string_view& rest) mutable {
     result.key = unpack_text(rest);
     result.value = unpack_text(rest);
     return printer.print(result);
   };
-  TRY(folded_ ? folded_->read(print_folded) : run());
+  TRY(held ? held->read(print_held) : run());
   TRY(printer.finish());
   return printer.rows();
 }

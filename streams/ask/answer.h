@@ -25,7 +25,7 @@ class Answer {
   // After prepare(), if the period has a shortcut: checks its assumptions, and computes a folded answer without
   // printing it. Code::unsupported or Code::invalid: only single events can give the answer, or say what is wrong.
   Status take_shortcuts();
-  // After those: prints the rows, and returns their number.
+  // After those: prints the rows, and returns their number. It prints none if a division drops a fraction.
   Result<std::uint64_t> print();
   // After print(): what the rows do not show, such as texts that counted as NULL.
   std::vector<std::string> notes() const;
@@ -37,6 +37,8 @@ class Answer {
   Status fill_tables();
   Status open_select_of_query();
   Status run();
+  // Computes all rows, and keeps their keys and values in `held`.
+  Status run_into(Bucket& held);
   Status run_records(Evaluator& evaluator);
   // Code::invalid: the SELECT has failed on some record, and nothing is delivered.
   Status run_period(Evaluator& evaluator);

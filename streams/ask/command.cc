@@ -159,9 +159,6 @@ Status save_query(const std::string& path, const std::string& text) {
 
 Status report(const Question& question, const Query& outline, const Period& period, const Answer& answer) {
   const std::uint64_t skipped = period.skipped().count + answer.skipped().count;
-  if (!period.shortened_topic().empty())
-    tell_user(question, fmt::format("retention may have deleted the first events of this period from topic {}",
-                                    period.shortened_topic()));
   if (!question.window.empty() && question.from && outline.windows.pane_of(*question.from) != *question.from)
     tell_user(question, "the first window has only the events since --from");
   for (const std::string& line : period.notes()) tell_user(question, line);
@@ -206,12 +203,12 @@ Status print_answer(const Question& question, const Query& outline, const Period
                           period.is_narrow() ? " of the sites, devices and times that the SELECT names" : ""));
   if (!undelivered.empty()) tell_user(question, undelivered);
   TRY(report(question, outline, period, answer));
-  if (question.save.empty()) return period.check_complete();
+  if (question.save.empty()) return Ok{};
   TRY(save_query(question.save, *file));
   tell_user(question,
             fmt::format("saved; to run it continuously into the topic {}: edgelog-streams --queries {} --data DIR",
                         question.result_topic, question.save));
-  return period.check_complete();
+  return Ok{};
 }
 
 // How a question reads. An attempt may show that the next one has to read differently.
@@ -254,6 +251,7 @@ Result<bool> try_to_answer(const Question& question, const Query& outline, ops::
     reading.narrowing = Narrowing::sites;
     return false;
   }
+  TRY(period.check_answerable());
   auto others = windows_of_others(question, outline, period, cluster, directory);
   if (!others) {
     reading.narrowing = Narrowing::none;

@@ -46,8 +46,8 @@ LakeFields::LakeFields(const lake::Columns& columns, const Query& outline, const
     const std::string& field = columns[i].field;
     if (marks_uncertain_time(columns[i])) uncertain = all.emplace_back(i);
     if (!holds_field(columns[i])) continue;
-    if (survey.is_site(field)) odd.push_back(i);
-    if (survey.is_site(field) || !survey.wants(field)) continue;
+    if (survey.may_rename(field)) odd.push_back(i);
+    if (survey.may_rename(field) || !survey.wants(field)) continue;
     const auto place = static_cast<std::size_t>(std::ranges::find(typed_fields, field) - typed_fields.begin());
     if (place == typed_fields.size()) typed_fields.push_back(field);
     of_field.resize(typed_fields.size());

@@ -69,14 +69,14 @@ class FieldSearch {
 
 }  // namespace
 
-Result<bool> has_hiding_field(const lake::Columns& columns, const Scope& scope, Range asked, const OpenArchive& open) {
+Result<bool> has_hiding_field(const lake::Columns& columns, const Scope& scope, Range asked, const OpenHistory& open) {
   for (const std::string& name : scope.columns) {
     if (columns_of_field(columns, name).empty()) continue;
     // With a time of its own, a row of any period may meet the WHERE.
-    const auto archive = open({.sites = scope.sites, .read = name == "device" ? scope.read : asked});
-    if (!archive) return archive.error();
-    if (!archive->has_table()) return true;  // The lake has just gone, and the next read says so.
-    if (auto found = FieldSearch(*archive, scope.sites, name).run(); !found || *found) return found;
+    const auto history = open({.sites = scope.sites, .read = name == "device" ? scope.read : asked});
+    TRY(history);
+    if (!history->archive().has_table()) return true;  // The lake has just gone, and the next read says so.
+    if (auto found = FieldSearch(history->archive(), scope.sites, name).run(); !found || *found) return found;
   }
   return false;
 }

@@ -1,14 +1,14 @@
 #pragma once
 // Finds out whether rows of the lake make a scope void; see Scope::columns. All sites share a table's columns, so only
 // a cell in a row of the scope's sites counts.
-#include "lake/reader/archive.h"
+#include "lake/reader/history.h"
 #include "streams/ask/scope.h"
 
 namespace edgelog::streams {
 
-using OpenArchive = std::function<Result<ops::Archive>(const Scope&)>;
+using OpenHistory = std::function<Result<ops::History>(const Scope&)>;
 
 // It opens nothing unless the table's `columns` have such a field. `asked` is the period of --from and --to.
-Result<bool> has_hiding_field(const lake::Columns& columns, const Scope& scope, Range asked, const OpenArchive& open);
+Result<bool> has_hiding_field(const lake::Columns& columns, const Scope& scope, Range asked, const OpenHistory& open);
 
 }  // namespace edgelog::streams

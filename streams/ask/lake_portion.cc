@@ -1,8 +1,10 @@
 #include "streams/ask/lake_portion.h"
 
+#include <algorithm>
 #include <cmath>
 #include <map>
 
+#include "common/text/connect_marks.h"
 #include "lake/rows/fixed_columns.h"
 #include "lake/scan/record_maker.h"
 #include "streams/ask/lake_cells.h"
@@ -66,6 +68,7 @@ class PieceReader {
 
   void take_typed(const Stretch& stretch) {
     stretch.device->is_read = true;
+    if (!stretch.device->key.empty()) portion_.survey.note_device_of_key();
     if (shortcut_.way == Shortcut::Way::fold) return fold(stretch);
     for (std::size_t row = stretch.from; row < stretch.to; ++row) {
       if (width_ > 0 && !shortcut_.passes(&numbers_[row * width_])) continue;
@@ -81,7 +84,9 @@ class PieceReader {
     event.offset = record.offset;
     event.key = record.key.value_or("");
     event.value = record.value;
-    const auto value = portion_.admit(event);
+    const bool is_row =
+        std::ranges::count(record.headers, std::string_view(text::mirror_header), &lake::EventHeader::name) > 0;
+    const auto value = portion_.admit(event, is_row ? Origin::source : Origin::other);
     if (!value) return;
     const auto put_json = [&](ByteWriter& to) { to.put_bytes(*value); };
     if (stretch.device->key == event.key) return store(*stretch.device, put_json);

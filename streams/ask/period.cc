@@ -22,8 +22,6 @@
 namespace edgelog::streams {
 namespace {
 
-// The log is searched by timestamps. An agent trusts a device's clock that is up to five minutes ahead of its own.
-constexpr Millis trusted_ahead_max = 10 * 60'000;
 // The first portions are small, since a LIMIT may need no more.
 constexpr std::int64_t portion_records_min = 1, portion_records_max = 12 << 10;
 constexpr std::size_t portion_bytes_max = 1 << 20, portion_plain_bytes = 4 << 20;
@@ -36,10 +34,6 @@ std::vector<sites::Tag> tags_for(const NamedSites& named) {
   }
   if (named.by_column) tags.push_back(sites::unplaced_tag);
   return tags;
-}
-
-sites::Period period_for(Range times) {
-  return {times.from <= no_time ? INT64_MIN : times.from, times.to >= end_of_time ? INT64_MAX : times.to};
 }
 
 // How many records like those of this batch fill a portion. Its packed size does not tell, and each core holds one.
@@ -66,17 +60,6 @@ std::int64_t Period::offsets_in(const std::vector<ops::Range>& ranges) {
   return sum;
 }
 
-// A late record can stand anywhere behind the first one of the period, so the ranges go to the end of the log.
-Result<std::vector<ops::Range>> Period::ranges_from(ops::Cluster& cluster, std::size_t source, Millis from) const {
-  std::vector<ops::Range> ranges = inputs_[source].whole;
-  const Millis since = from - (question_.by_arrival ? 0 : trusted_ahead_max);
-  if (since <= 0) return ranges;
-  const auto starts = ops::offsets_at(cluster, outline_.sources[source].topic, since);
-  if (!starts) return starts.error();
-  for (std::size_t i = 0; i < std::min(ranges.size(), starts->size()); ++i) ranges[i].from = (*starts)[i];
-  return ranges;
-}
-
 Status Period::plan(ops::Cluster& cluster, std::size_t source) {
   const std::string& topic = outline_.sources[source].topic;
   Input& input = inputs_[source];
@@ -84,16 +67,10 @@ Status Period::plan(ops::Cluster& cluster, std::size_t source) {
   auto whole = ops::ranges_since(cluster, topic, ops::at_start);
   if (!whole) return whole.error();
   input.whole = std::move(*whole);
-  if (outline_.sources.size() + outline_.tables.size() > 1) {
+  if (joins()) {
     const auto settings = ops::topic_settings(cluster, topic);  // A login may lack the right.
     input.holds_rows = settings && ops::is_compacted(*settings);
   }
-  if (input.scope.times.from == no_time) return Ok{};
-  const auto inside = ranges_from(cluster, source, input.scope.times.from);
-  if (!inside) return inside.error();
-  for (std::size_t i = 0; i < input.whole.size(); ++i)
-    if (const ops::Range& all = input.whole[i]; all.from > 0 && all.from == (*inside)[i].from && all.size() > 0)
-      input.is_shortened = true;
   return Ok{};
 }
 
@@ -144,16 +121,15 @@ std::optional<Scope> Period::earlier_scope(std::size_t source) const {
 
 Status Period::read_scope(ops::Cluster& cluster, std::size_t source, const Scope& scope,
                           const std::function<bool()>& suffices) {
-  auto ranges = ranges_from(cluster, source, scope.read.from);
-  if (!ranges) return ranges.error();
-  const auto archive = open_archive(cluster, source, scope);
-  if (!archive) return archive.error();
-  archive->leave_to_log(*ranges);
-  Pass pass{source, scope, suffices, *archive, std::move(*ranges)};
-  const auto is_void = has_hiding_field(archive->columns(), scope, asked_times(question_),
-                                        [&](const Scope& wider) { return open_archive(cluster, source, wider); });
+  const auto history = open_history(cluster, source, scope);
+  TRY(history);
+  auto ranges = history->log_ranges(cluster);
+  TRY(ranges);
+  Pass pass{source, scope, suffices, *history, std::move(*ranges)};
+  const auto is_void = has_hiding_field(history->archive().columns(), scope, asked_times(question_),
+                                        [&](const Scope& wider) { return open_history(cluster, source, wider); });
   inputs_[source].is_void |= is_void && *is_void;
-  TRY(learn_from_archive(pass));
+  TRY(learn_from_history(pass));
   if (Status read = is_void ? read_lake(pass) : Status(is_void.error()); !read) {
     may_read_other_side_ = prefer_ == ops::Prefer::lake && read.error().code != Code::full;
     return read;
@@ -168,6 +144,7 @@ Status Period::merge(Pass& pass, Portion& portion) {
   input.survey.merge(portion.survey);
   input.heard |= portion.heard;
   input.holds_rows |= portion.is_mirror;
+  input.has_results |= portion.counts.has_results;
   input.is_void |= portion.voids_scope;
   for (const auto& [key, time] : portion.first_readings.by_key) input.first_readings.add(key, time);
   counts_.merge(portion.counts);
@@ -185,11 +162,10 @@ Status Period::merge(Pass& pass, Portion& portion) {
 Result<std::unique_ptr<Portion>> Period::unpack_portion(const Pass& pass, Bytes batches,
                                                         const ops::Range& range) const {
   auto portion = std::make_unique<Portion>(question_, outline_, pass.source, pass.scope, shortcut(pass.source));
-  const Status read = ops::Reader::unpack(batches, range, [&](const ops::EventView& view) {
-    if (!pass.archive.repeats(view)) portion->take(view);
+  TRY(pass.history.unpack(batches, range, [&](const ops::EventView& view) {
+    portion->take(view);
     return true;
-  });
-  if (!read) return Error{read.error().code, outline_.sources[pass.source].topic + " " + read.error().what};
+  }));
   portion->events.close();
   return portion;
 }
@@ -197,9 +173,7 @@ Result<std::unique_ptr<Portion>> Period::unpack_portion(const Pass& pass, Bytes 
 // This thread only fetches batches, and merges what the others have made of them.
 Status Period::read_log(ops::Cluster& cluster, Pass& pass) {
   const std::string& topic = outline_.sources[pass.source].topic;
-  ops::Reader reader(cluster);
-  reader.select_sites(tags_for(pass.scope.sites));
-  reader.select_period(period_for(pass.scope.read));
+  ops::Reader reader = pass.history.log_reader(cluster, tags_for(pass.scope.sites));
   InOrder<std::unique_ptr<Portion>> portions([&](std::unique_ptr<Portion>& portion) { return merge(pass, *portion); });
   Buffer batches;
   ops::Range bounds;
@@ -229,12 +203,17 @@ Status Period::read_log(ops::Cluster& cluster, Pass& pass) {
     }
     if (!batches.empty()) TRY(hand_over());
   }
-  if (reader.was_overtaken() && pass.archive.has_table() && prefer_ == ops::Prefer::log) {
-    may_read_other_side_ = true;
-    return Error{Code::io, "retention has deleted events of topic " + topic + " from the log while they were read"};
-  }
-  inputs_[pass.source].is_shortened |= reader.was_overtaken();
+  if (reader.was_overtaken()) TRY(note_overtaken(pass));
   return portions.finish();
+}
+
+// Without a start, the question asks for whatever the topic still has.
+Status Period::note_overtaken(const Pass& pass) {
+  const bool has_table = pass.history.archive().has_table();
+  if (!has_table && pass.scope.times.from == no_time) return Ok{};
+  may_read_other_side_ = has_table && prefer_ == ops::Prefer::log;
+  return Error{Code::io, fmt::format("retention has deleted events of topic {} from the log while they were read",
+                                     outline_.sources[pass.source].topic)};
 }
 
 bool Period::is_narrow(std::size_t source) const {
@@ -253,12 +232,6 @@ bool Period::has_void_scope() const {
     const auto is_field = [&](const std::string& name) { return input.survey.has_field(name); };
     return input.is_void || std::ranges::any_of(input.scope.columns, is_field);
   });
-}
-
-std::string Period::shortened_topic() const {
-  for (std::size_t source = 0; source < inputs_.size(); ++source)
-    if (inputs_[source].is_shortened) return outline_.sources[source].topic;
-  return {};
 }
 
 void Period::keep_words_of(const std::set<std::string>& names) {
@@ -280,48 +253,6 @@ std::string Period::describe_fields() const {
     parts.push_back(fmt::format("{} has {}", outline_.sources[i].topic, inputs_[i].survey.names()));
   if (has_input()) parts.push_back(fmt::format("each topic also has {}", event_column_names));
   return fmt::format("{}", fmt::join(parts, "; "));
-}
-
-std::vector<std::string> Period::Input::likely_mistakes(const std::string& topic) const {
-  std::vector<std::string> lines;
-  if (holds_rows)
-    lines.push_back(
-        "it is read as events, so the answer counts every past version of a row, and only within the period or window "
-        "in which it was written; to use its current rows as a lookup table, add --table " +
-        topic);
-  const bool has_site_in_lake = offsets_in(whole) == 0 && lake_fields.contains("site");
-  if (!heard && scope.sites.by_column && (survey.has_passed_over_site() || has_site_in_lake))
-    lines.push_back(fmt::format(
-        "no key in the period has that site, but events have a field site of their own; write {} to compare that field",
-        overruled_site_field));
-  return lines;
-}
-
-std::vector<std::string> Period::notes() const {
-  std::vector<std::string> all;
-  for (std::size_t i = 0; i < inputs_.size(); ++i) {
-    const auto add = [&](const std::vector<std::string>& lines) {
-      for (const std::string& line : lines) all.push_back(outline_.sources[i].topic + ": " + line);
-    };
-    add(inputs_[i].likely_mistakes(outline_.sources[i].topic));
-    add(inputs_[i].survey.hidden_fields());
-    if (!counts_.has_results)
-      add(inputs_[i].survey.hiding_fields());  // a query's author has chosen the names of its results
-    if (inputs_[i].heard) add(inputs_[i].survey.stray_words());
-    if (const auto& missing = inputs_[i].missing; missing && !missing->makes_incomplete()) add({missing->error().what});
-    if (!inputs_[i].missing_readings.empty())
-      add({"consumption() may lack the readings before the period: " + inputs_[i].missing_readings});
-  }
-  if (counts_.uncertain > 0)
-    all.push_back(fmt::format(
-        "the time of {} events is a guess, because their agent could not date them; WHERE time_uncertain finds them",
-        counts_.uncertain));
-  // A few such events are usual at the start of a period. If they are most, a clock is probably wrong.
-  if (counts_.only_arrived > counts_.records)
-    all.push_back(
-        fmt::format("{} events arrived in this period, but their devices give a time outside it; --arrival counts them",
-                    counts_.only_arrived));
-  return all;
 }
 
 Range Period::range() const {

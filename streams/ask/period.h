@@ -6,7 +6,7 @@
 #include <string>
 #include <vector>
 
-#include "lake/reader/archive.h"
+#include "lake/reader/history.h"
 #include "streams/ask/portion.h"
 #include "streams/core/ranges.h"
 
@@ -62,10 +62,9 @@ class Period {
   const Skipped& skipped() const { return counts_.skipped; }
   // Whether some records are results of a query, which later ones may correct.
   bool has_results() const { return counts_.has_results; }
-  // Names a topic whose retention may have deleted the beginning of the period; empty if there is none.
-  std::string shortened_topic() const;
-  // Fails, and names them, if events of the period are missing although read() has succeeded.
-  Status check_complete() const;
+  // After read(), which refuses a period that lacks events: fails if the SELECT does not mean what its author must
+  // have meant. The error says how to go on.
+  Status check_answerable() const;
   // Whether read() has failed on the preferred side, at events that the other one may have too.
   bool may_read_other_side() const { return may_read_other_side_; }
 
@@ -84,21 +83,20 @@ class Period {
     std::vector<ops::Range> whole;
     std::vector<std::string> typed_fields;
     Names lake_fields;
-    std::string missing_readings;               // why the lake has not given those before the period
-    std::optional<ops::MissingPeriod> missing;  // within the period
+    std::string missing_readings;  // why the lake has not given those before the period
+    ops::MissingPeriods missing;   // within the period
     FirstReadings first_readings;
     bool heard = false;  // The period has records of it.
-    bool is_void = false, is_shortened = false;
+    bool is_void = false, has_results = false;
     bool holds_rows = false;  // A source mirrors a table into it, or it is compacted and the SELECT joins it.
 
-    // Says where the SELECT probably means something else than it reads.
-    std::vector<std::string> likely_mistakes(const std::string& topic) const;
+    // Takes those that meet the period, and notes those that only consumption() misses.
+    void note_missing(const ops::MissingPeriods& periods);
   };
   struct Pass;
 
   bool is_narrow(std::size_t source) const;
   static std::int64_t offsets_in(const std::vector<ops::Range>& ranges);
-  Result<std::vector<ops::Range>> ranges_from(ops::Cluster& cluster, std::size_t source, Millis from) const;
   Status plan(ops::Cluster& cluster, std::size_t source);
   Status read_source(ops::Cluster& cluster, std::size_t source, const std::function<bool()>& suffices);
   Status read_around(ops::Cluster& cluster, std::size_t source, const std::function<bool()>& suffices);
@@ -108,9 +106,14 @@ class Period {
   Status read_log(ops::Cluster& cluster, Pass& pass);
   Result<std::unique_ptr<Portion>> unpack_portion(const Pass& pass, Bytes batches, const ops::Range& range) const;
   Status merge(Pass& pass, Portion& portion);
+  Status note_overtaken(const Pass& pass);
+  // These are in period_doubts.cc.
+  bool joins() const { return outline_.sources.size() + outline_.tables.size() > 1; }
+  bool reads_rows_as_events(std::size_t source) const;
+  std::vector<std::string> notes_of(std::size_t source) const;
   // These are in period_lake.cc.
-  Result<ops::Archive> open_archive(ops::Cluster& cluster, std::size_t source, const Scope& scope) const;
-  Status learn_from_archive(Pass& pass);
+  Result<ops::History> open_history(ops::Cluster& cluster, std::size_t source, const Scope& scope) const;
+  Status learn_from_history(Pass& pass);
   Status read_lake(Pass& pass);
   // These are in unread_fields.cc.
   Status visit_ranges(ops::Cluster& cluster, std::size_t source, std::vector<ops::Range> ranges,

@@ -19,44 +19,31 @@ bool has_name_like(const Names& fields, std::string_view lower_case) {
 
 }  // namespace
 
-Result<ops::Archive> Period::open_archive(ops::Cluster& cluster, std::size_t source, const Scope& scope) const {
+Result<ops::History> Period::open_history(ops::Cluster& cluster, std::size_t source, const Scope& scope) const {
   const std::string& topic = outline_.sources[source].topic;
-  auto archive = ops::Archive::open(cluster, topic, lake_selection(scope, outline_), prefer_);
-  if (!archive || !scope.sites.by_column || !has_name_like(fields_in(archive->columns()), "site")) return archive;
+  auto history = ops::History::open(cluster, topic, lake_selection(scope, outline_), prefer_);
+  if (!history || !scope.sites.by_column || !has_name_like(fields_in(history->archive().columns()), "site"))
+    return history;
   // Rows whose key has no site may have it in that field.
-  return ops::Archive::open(cluster, topic, lake_selection({.read = scope.read}, outline_), prefer_);
+  return ops::History::open(cluster, topic, lake_selection({.read = scope.read}, outline_), prefer_);
 }
 
-Status Period::learn_from_archive(Pass& pass) {
+// It refuses at once, so that nobody waits for the rest to be read.
+Status Period::learn_from_history(Pass& pass) {
   Input& input = inputs_[pass.source];
-  const auto& missing = pass.archive.missing();
-  if (missing && missing->to_ms <= pass.scope.times.from) {
-    input.missing_readings = missing->error().what;
-  } else if (missing) {
-    if (missing->is_temporary()) return missing->error();
-    if (!input.missing && missing->from_ms < pass.scope.times.to) input.missing = missing;
-  }
-  if (!pass.archive.has_table()) return Ok{};
-  if (!input.heard)  // A pass around the period must not undo what the first has found.
-    input.is_shortened = pass.scope.times.from != no_time && pass.scope.times.from < pass.archive.complete_since_ms();
-  input.lake_fields = fields_in(pass.archive.columns());
+  input.note_missing(pass.history.missing());
+  TRY(ops::accept_missing(input.missing, question_.accepts_partial));
+  if (!pass.history.archive().has_table()) return Ok{};
+  input.lake_fields = fields_in(pass.history.archive().columns());
   for (const std::string& field : input.lake_fields)
-    if (!input.survey.wants(field)) input.survey.learn_column(field, {});
+    if (!input.survey.wants(field) && !input.survey.may_rename(field)) input.survey.learn_column(field, {});
   pass.has_enough = input.is_void;
   return Ok{};
 }
 
-Status Period::check_complete() const {
-  std::string periods;
-  for (const Input& input : inputs_)
-    if (input.missing && input.missing->makes_incomplete()) periods += "; " + input.missing->error().what;
-  if (periods.empty()) return Ok{};
-  return Error{Code::io, "the answer has only the events that could be read" + periods};
-}
-
 Status Period::read_lake(Pass& pass) {
   Input& input = inputs_[pass.source];
-  const ops::Archive& archive = pass.archive;
+  const ops::Archive& archive = pass.history.archive();
   const LakeFields fields(archive.columns(), outline_, input.survey, input.typed_fields);
   const auto read = [&](const lake::Piece& piece) -> Result<std::unique_ptr<Portion>> {
     auto portion = std::make_unique<Portion>(question_, outline_, pass.source, pass.scope, input.shortcut);

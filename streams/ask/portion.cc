@@ -55,16 +55,20 @@ Event asked_event(const Query& query, std::size_t source, const ops::EventView& 
   return event;
 }
 
+Origin origin_of(const ops::EventView& view) {
+  return view.header(text::mirror_header).empty() ? Origin::other : Origin::source;
+}
+
 void FirstReadings::add(std::string_view key, Millis time) {
   auto known = by_key.find(key);
   if (known == by_key.end()) known = by_key.emplace(key, time).first;
   known->second = std::min(known->second, time);
 }
 
-Status Portion::reduce(const Event& event) {
+Status Portion::reduce(const Event& event, Origin origin) {
   if (!event.value) return Error{Code::invalid, "the record has no value"};
   if (!has_usable_time(event)) return Error{Code::invalid, "the record has no usable timestamp"};
-  if (!event.revision.retracted) return survey.take(event, reduced_);
+  if (!event.revision.retracted) return survey.take(event, origin, reduced_);
   reduced_ = "{}";
   return Ok{};
 }
@@ -92,16 +96,17 @@ void Portion::count(const Event& event) {
   counts.uncertain += event.time_uncertain ? 1U : 0U;
 }
 
-std::optional<std::string_view> Portion::admit(const Event& event) {
+std::optional<std::string_view> Portion::admit(const Event& event, Origin origin) {
   if (!is_of_named_site(event)) return std::nullopt;
   // The event_time of a result is not the time of its window.
   voids_scope |= event.revision && !scope_.columns.empty();
   if (!scope_.has_device(event.key) || !admits_time(event)) {
     for (const std::string& name : scope_.columns)
-      voids_scope |= survey.member_of(event.value.value_or(""), name) != nullptr;
+      voids_scope |=
+          keeps_own_field(event, origin, name) && survey.member_of(event.value.value_or(""), name) != nullptr;
     return std::nullopt;
   }
-  if (const Status usable = reduce(event); !usable) {
+  if (const Status usable = reduce(event, origin); !usable) {
     if (scope_.is_inside(event.time))
       counts.skipped.add(fmt::format("offset {} of {}-{}: {}", event.offset, outline_.sources[source_].topic,
                                      event.partition, usable.error().what));
@@ -128,9 +133,10 @@ bool Portion::take_shortcut(const Event& event) {
 }
 
 void Portion::take(const ops::EventView& view) {
-  if (!std::exchange(has_taken_, true)) is_mirror = !view.header(text::mirror_header).empty();
+  const Origin origin = origin_of(view);
+  if (!std::exchange(has_taken_, true)) is_mirror = origin == Origin::source;
   const Event event = asked_event(outline_, source_, view);
-  if (const auto value = admit(event)) events.add(outline_, event, *value);
+  if (const auto value = admit(event, origin)) events.add(outline_, event, *value);
 }
 
 }  // namespace edgelog::streams

@@ -40,6 +40,8 @@ struct PeriodCounts {
 // The event that a running query would make of this record.
 Event asked_event(const Query& query, std::size_t source, const ops::EventView& view);
 
+Origin origin_of(const ops::EventView& view);
+
 // For each key with a number, the time of its first one.
 struct FirstReadings {
   std::map<std::string, Millis, std::less<>> by_key;
@@ -63,7 +65,7 @@ class Portion {
 
   // Surveys and counts an event. Returns the JSON to store for it, which is valid until the next call, or nothing if
   // the question does not read it, or the shortcut has dealt with it.
-  std::optional<std::string_view> admit(const Event& event);
+  std::optional<std::string_view> admit(const Event& event, Origin origin);
 
   const Query& outline() const { return outline_; }
   std::size_t source() const { return source_; }
@@ -78,7 +80,7 @@ class Portion {
   Partials partials;
   bool heard = false;        // It has a record in the period.
   bool is_mirror = false;    // A source connector wrote its first record.
-  bool voids_scope = false;  // A record that it left out has a field of Scope::columns.
+  bool voids_scope = false;  // A record that it left out keeps a field of Scope::columns.
   bool voids_shortcut = false;
 
  private:
@@ -86,7 +88,7 @@ class Portion {
   // It counts the events that only arrived in the period.
   bool admits_time(const Event& event);
   void count(const Event& event);
-  Status reduce(const Event& event);
+  Status reduce(const Event& event, Origin origin);
   // For the event that the survey has just taken. False: it has to be stored.
   bool take_shortcut(const Event& event);
 

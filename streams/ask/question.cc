@@ -61,6 +61,8 @@ Status take_flag(const std::string& name, const std::string& value, Question& qu
   if (name == "memory") question.memory = value;
   if (name == "scratch") question.scratch = value;
   if (name == "save") question.save = value;
+  if (name == "events") question.event_topics.push_back(text::lower_case(value));
+  if (name == "missing") question.accepts_partial = value == "accept";
   if (name == "time") question.by_arrival = value == "arrival";
   if (name == "format" && value == "json") question.format = AnswerFormat::json;
   if (name == "format" && value == "csv") question.format = AnswerFormat::csv;
@@ -82,9 +84,10 @@ Status check_save(const std::filesystem::path& path) {
 
 Result<Question> read_question(int argc, const char* const* argv) {
   std::vector<config::FlagSpec> specs;
-  for (const std::string name : {"sql", "brokers", "kafka-config", "from-ms", "to-ms", "period", "window", "zone",
-                                 "memory", "scratch", "table", "format", "save", "time", "timeout-ms"})
-    specs.push_back({name, "--" + name, false, name == "table"});
+  for (const std::string name :
+       {"sql", "brokers", "kafka-config", "from-ms", "to-ms", "period", "window", "zone", "memory", "scratch", "table",
+        "format", "save", "time", "timeout-ms", "events", "missing"})
+    specs.push_back({name, "--" + name, false, name == "table" || name == "events"});
   const auto flags = config::parse_flags(specs, argc, argv);
   if (!flags) return flags.error();
   Question question;

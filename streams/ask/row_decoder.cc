@@ -6,8 +6,14 @@
 
 #include "common/base/assert.h"
 #include "common/json/writer.h"
+#include "common/text/strings.h"
 
 namespace edgelog::streams {
+
+std::optional<std::string_view> RowDecoder::Layout::part_of_key(const Field* field, std::string_view key) const {
+  if (field == nullptr || (field != own_site && field != own_device) || key.empty()) return std::nullopt;
+  return field == own_site ? text::event_place(key).site : text::event_place(key).device;
+}
 
 RowDecoder::RowDecoder(const Query& query, Select& select, const Period& period)
     : query_(query), period_(period), evaluator_(query, select) {
@@ -21,6 +27,8 @@ RowDecoder::RowDecoder(const Query& query, Select& select, const Period& period)
     for (const Field& field : query.sources[source].declared) {
       layout.places.push_back(static_cast<std::size_t>(std::ranges::find(names, field.name) - names.begin()));
       if (period.survey(source).is_site(field.name)) layout.own_site = &field;
+      if (period.survey(source).has_device_of_key() && text::lower_case(field.name) == "device")
+        layout.own_device = &field;
     }
   }
 }
@@ -42,11 +50,13 @@ const StoredRow* RowDecoder::decode(const Event& event) {
   return &row_;
 }
 
-// Of two members with one name the last counts, so an event's own site stays.
+// Of two members with one name the last counts, so an event's own site or device stays.
 Result<StoredRow> RowDecoder::decode_json(Event event) {
-  const Field* const own_site = layouts_[event.source].own_site;
-  if (const auto site = own_site != nullptr ? text::event_place(event.key).site : std::nullopt) {
-    spelled_ = fmt::format("{{{}:{}{}{}", json::quoted(own_site->name), json::quoted(*site),
+  const Layout& layout = layouts_[event.source];
+  for (const Field* const field : {layout.own_site, layout.own_device}) {
+    const auto part = layout.part_of_key(field, event.key);
+    if (!part) continue;
+    spelled_ = fmt::format("{{{}:{}{}{}", json::quoted(field->name), json::quoted(*part),
                            *event.value == "{}" ? "" : ",", event.value->substr(1));
     event.value = spelled_;
   }
@@ -69,9 +79,8 @@ void RowDecoder::put_typed(const Event& event, ByteWriter& to) {
   unpack_values(*event.value, layout.values);
   to.put(Cell::is_integer, event.time);
   for (std::size_t i = 0; i < layout.places.size(); ++i) {
-    const auto site = &fields[i] == layout.own_site ? text::event_place(event.key).site : std::nullopt;
-    if (site)
-      put_value({ValueTag::text, 0, *site}, fields[i].type, to);
+    if (const auto part = layout.part_of_key(&fields[i], event.key))
+      put_value({ValueTag::text, 0, *part}, fields[i].type, to);
     else
       put_value(values_[layout.places[i]], fields[i].type, to);
   }

@@ -22,10 +22,14 @@ class RowDecoder {
 
  private:
   struct Layout {
-    std::size_t values = 0;           // of a row of the lake
-    std::vector<std::size_t> places;  // of each declared field among those; `values` if the lake lacks it
-    const Field* own_site = nullptr;  // Some events have no site but this field. The others get their key's there.
+    std::size_t values = 0;             // of a row of the lake
+    std::vector<std::size_t> places;    // of each declared field among those; `values` if the lake lacks it
+    const Field* own_site = nullptr;    // Some events have no site but this field. The others get their key's there.
+    const Field* own_device = nullptr;  // Likewise.
     std::vector<EventColumn> event_columns;
+
+    // What the key gives for this field, if it is one of those two.
+    std::optional<std::string_view> part_of_key(const Field* field, std::string_view key) const;
   };
   struct TypedValue {
     ValueTag tag = ValueTag::null;

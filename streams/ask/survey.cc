@@ -3,6 +3,7 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <array>
 
 #include "common/json/writer.h"
 #include "common/text/readings.h"
@@ -16,6 +17,19 @@ namespace edgelog::streams {
 namespace {
 
 constexpr std::size_t surveyed_fields_max = 1'000, names_shown_max = 60, word_shown_max = 40;
+constexpr std::size_t passed_over_sites_max = 1'000;
+
+constexpr std::string_view renamed_ending = "_text", overruled_site_field = "site_text";
+constexpr std::array<std::string_view, 4> renamed_fields{overruled_site_field, "device_text", "event_time_text",
+                                                         "arrival_time_text"};
+
+std::string_view without_ending(std::string_view renamed) {
+  return renamed.substr(0, renamed.size() - renamed_ending.size());
+}
+
+bool is_name_for(std::string_view name, std::string_view lower_case) {
+  return name.size() == lower_case.size() && text::lower_case(name) == lower_case;
+}
 
 // Whole numbers count as "number" too: the next reading may be 21.5, and 7 / 2 is then 3.5. Words among numbers may be
 // states or names, so they stay unless they are such as "unavailable".
@@ -33,7 +47,15 @@ Type type_for(unsigned forms) {
 
 }  // namespace
 
+std::string_view field_behind(std::string_view name) {
+  return std::ranges::count(renamed_fields, name) > 0 ? without_ending(name) : "";
+}
+
 bool may_name_own_site(const Event& event) { return event.revision || !text::event_place(event.key).site; }
+
+bool keeps_own_field(const Event& event, Origin origin, std::string_view column) {
+  return event.revision || origin == Origin::source || (column == "device" && event.key.empty());
+}
 
 void FieldForms::add(Form form, std::string_view text) {
   forms |= bits_of(form);
@@ -57,11 +79,21 @@ Survey::Survey(std::string_view sql) {
         token.is("natural") || (token.is("*") && tokens[i - 1].is_any({"select", "distinct", "all", ",", "."}));
   }
   for (std::string& field : interval_fields_of(sql)) words_.insert(std::move(field));
-  names_site_ = words_.contains("site") || words_.contains(std::string(overruled_site_field));
+  for (const std::string_view renamed : renamed_fields)
+    if (wants(renamed) || wants(without_ending(renamed))) yielding_.push_back(renamed);
+  names_site_ = may_rename("site");
 }
 
-bool Survey::is_site(std::string_view name) const {
-  return names_site_ && name.size() == 4 && text::lower_case(name) == "site";
+bool Survey::is_site(std::string_view name) const { return names_site_ && is_name_for(name, "site"); }
+
+bool Survey::may_rename(std::string_view name) const {
+  return std::ranges::any_of(yielding_,
+                             [name](std::string_view renamed) { return is_name_for(name, without_ending(renamed)); });
+}
+
+std::string Survey::renamed_field() const {
+  const auto found = std::ranges::find_if(renamed_, [this](std::string_view name) { return wants(name); });
+  return found == renamed_.end() ? "" : std::string(*found);
 }
 
 bool Survey::has_field(std::string_view lower_case) const {
@@ -105,26 +137,32 @@ Status Survey::read_members(std::string_view value) {
   return Ok{};
 }
 
-void Survey::settle_site(const Event& event) {
-  const auto of_key = text::event_place(event.key).site;
-  if (!of_key) return;
-  for (json::Field& member : members_) {
-    if (!is_site(member.name)) continue;
-    if (may_name_own_site(event)) return;
-    // A field that repeats the key keeps its place in SELECT *.
-    if (member.value.kind == json::Kind::string && member.value.text == *of_key &&
-        !words_.contains(std::string(overruled_site_field)))
-      continue;
-    overruled_sites_ += member.value.text != *of_key ? 1U : 0U;
-    has_renamed_site_ = true;
-    member.name = overruled_site_field;
-  }
-  note_site_of_key();
+// A field that repeats the key keeps its place in SELECT *.
+bool Survey::keeps_site(const json::Field& member, const Event& event) {
+  if (may_name_own_site(event)) return true;
+  const bool repeats_key = member.value.text == text::event_place(event.key).site;
+  overruled_sites_ += repeats_key ? 0U : 1U;
+  return repeats_key && member.value.kind == json::Kind::string && !words_.contains(std::string(overruled_site_field));
 }
 
-Status Survey::take(const Event& event, std::string& reduced) {
+void Survey::rename_members(const Event& event, Origin origin) {
+  for (json::Field& member : members_)
+    for (const std::string_view renamed : yielding_) {
+      if (!is_name_for(member.name, without_ending(renamed))) continue;
+      if (renamed == overruled_site_field ? keeps_site(member, event)
+                                          : keeps_own_field(event, origin, without_ending(renamed)))
+        continue;
+      member.name = *renamed_.insert(renamed).first;
+    }
+}
+
+Status Survey::take(const Event& event, Origin origin, std::string& reduced) {
   TRY(read_members(event.value.value_or("")));
-  if (names_site_) settle_site(event);
+  rename_members(event, origin);
+  has_device_of_key_ |= !keeps_own_field(event, origin, "device");
+  const auto is_own_site = [this](const json::Field& member) { return is_site(member.name); };
+  if (names_site_ && !has_site_of_key_ && text::event_place(event.key).site)
+    has_site_of_key_ = !event.revision || std::ranges::none_of(members_, is_own_site);
   taken_forms_ = 0;
   reduced.clear();
   reduced += '{';
@@ -141,13 +179,17 @@ Status Survey::take(const Event& event, std::string& reduced) {
   return Ok{};
 }
 
-void Survey::learn(const Event& event) {
+void Survey::learn(const Event& event, Origin origin) {
   if (!read_members(event.value.value_or(""))) return;
+  const std::uint64_t overruled_sites = overruled_sites_;
+  rename_members(event, origin);
+  overruled_sites_ = overruled_sites;  // It counts only the events of the period.
   for (const json::Field& member : members_) {
-    if (!is_site(member.name) || may_name_own_site(event))
-      learn_column(member.name, {bits_of(form_of(member))});
-    else if (!words_.contains(std::string(overruled_site_field)))
-      has_passed_over_site_ |= member.value.text != text::event_place(event.key).site;
+    if (!is_site(member.name) || may_name_own_site(event)) learn_column(member.name, {bits_of(form_of(member))});
+    const bool is_passed_over =
+        member.name == overruled_site_field && !words_.contains(std::string(overruled_site_field));
+    if (is_passed_over && passed_over_sites_.size() < passed_over_sites_max)
+      passed_over_sites_.emplace(member.value.text);
   }
 }
 
@@ -163,7 +205,10 @@ const json::Field* Survey::member_of(std::string_view value, std::string_view na
 bool Survey::learn_field(std::string_view value, std::string_view name) {
   const json::Field* const member = member_of(value, name);
   if (member != nullptr) learn_column(member->name, {});
-  return member != nullptr;
+  if (member != nullptr) return true;
+  if (field_behind(name).empty() || member_of(value, field_behind(name)) == nullptr) return false;
+  learn_column(name, {});
+  return true;
 }
 
 void Survey::learn_column(std::string_view name, const FieldForms& values) {
@@ -172,14 +217,16 @@ void Survey::learn_column(std::string_view name, const FieldForms& values) {
 
 void Survey::merge(const Survey& later) {
   for (const Seen& more : later.seen_) learn_column(more.name, more.values);
+  has_device_of_key_ |= later.has_device_of_key_;
   has_site_of_key_ |= later.has_site_of_key_;
-  has_renamed_site_ |= later.has_renamed_site_;
+  renamed_.insert(later.renamed_.begin(), later.renamed_.end());
   overruled_sites_ += later.overruled_sites_;
 }
 
 Type Survey::type_of(const Seen& seen) const {
   unsigned forms = seen.values.forms;
-  if (has_site_of_key_ && is_site(seen.name)) forms |= bits_of(Form::word);
+  if ((has_site_of_key_ && is_site(seen.name)) || (has_device_of_key_ && seen.lower == "device"))
+    forms |= bits_of(Form::word);
   const bool has_only_words = (forms & ~bits_of(Form::null)) == bits_of(Form::placeholder);
   // Only a name with a unit makes an empty text a placeholder.
   if (expects_readings_ && has_only_words && text::stands_for_no_reading(seen.name, "")) forms |= bits_of(Form::whole);
@@ -208,7 +255,7 @@ std::vector<std::string> Survey::hidden_fields() const {
 
 std::vector<std::string> Survey::hiding_fields() const {
   std::vector<std::string> lines;
-  if (overruled_sites_ > 0 && !reads_overruled_site())
+  if (overruled_sites_ > 0 && !wants(overruled_site_field))
     lines.push_back(
         fmt::format("{} events have a field site that differs from their key; site is the key's, and {} is the field",
                     overruled_sites_, overruled_site_field));

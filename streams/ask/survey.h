@@ -14,10 +14,16 @@
 
 namespace edgelog::streams {
 
-// In a SELECT that names `site`, an event's field of that name is the site only if the key has none, or a query has
-// computed the event for a window. Otherwise the field has this name, as in the lake.
-inline constexpr std::string_view overruled_site_field = "site_text";
+// A source connector copies the rows of a table, whose columns keep their names.
+enum class Origin : unsigned char { other, source };
+
+// The built-in columns win over an event's own fields. Those get the names site_text, device_text, event_time_text and
+// arrival_time_text, as in the lake. This returns the field for such a name in lower case, and else nothing.
+std::string_view field_behind(std::string_view name);
+// An event's field is the site only if the key has none, or a query has computed the event for a window.
 bool may_name_own_site(const Event& event);
+// For the other columns. Results and rows keep their fields, as in sinks, and a record without a key keeps its device.
+bool keeps_own_field(const Event& event, Origin origin, std::string_view column);
 
 // What some values of one field have shown.
 struct FieldForms {
@@ -34,29 +40,35 @@ class Survey {
   explicit Survey(std::string_view sql);
 
   // Sets `reduced` to a JSON object of the wanted fields. Fails if the event's value is no JSON object.
-  Status take(const Event& event, std::string& reduced);
+  Status take(const Event& event, Origin origin, std::string& reduced);
   // Whether the event that it took last has a number in a wanted field.
   bool took_number() const { return has_number(taken_forms_); }
   // The members of that event, as long as its value lives.
   const std::vector<json::Field>& members() const { return members_; }
   // Learns from a record that the SELECT does not get.
-  void learn(const Event& event);
+  void learn(const Event& event, Origin origin);
   // The same for one field, whose name is in lower case. False if the value lacks it.
   bool learn_field(std::string_view value, std::string_view name);
   // Learns from a column of the lake.
   void learn_column(std::string_view name, const FieldForms& values);
   // Some events have the site of their key.
   void note_site_of_key() { has_site_of_key_ = true; }
+  void note_device_of_key() { has_device_of_key_ = true; }
   // The value's member of this name in lower case; null if there is none. It is valid until the next call.
   const json::Field* member_of(std::string_view value, std::string_view name);
 
   bool wants(std::string_view name) const;
   // Whether the SELECT names `site`, and this field would take that column's place.
   bool is_site(std::string_view name) const;
+  // Whether some events have the device of their key. They get it in a field `device` that others have kept.
+  bool has_device_of_key() const { return has_device_of_key_; }
+  // Whether the SELECT may see that this field has to yield to a built-in column.
+  bool may_rename(std::string_view name) const;
   bool has_field(std::string_view lower_case) const;
   // False once a field has this name in another case, or a value with which it cannot be a number or a reading.
   bool may_be_number(std::string_view name) const;
-  bool reads_overruled_site() const { return has_renamed_site_ && words_.contains(std::string(overruled_site_field)); }
+  // A name such as site_text that the SELECT reads; empty if there is none.
+  std::string renamed_field() const;
   // A field with a unit and only words such as "unavailable" is a reading, as it would be among all sites' events.
   void expect_readings() { expects_readings_ = true; }
   // These become fields of mixed values, whose words pass through subqueries.
@@ -69,8 +81,9 @@ class Survey {
   std::vector<std::string> hidden_fields() const;
   // Says which fields take the place of site, device or event_time.
   std::vector<std::string> hiding_fields() const;
-  // Whether learn() has seen a field `site` that the SELECT does not name, and that differs from the key's site.
-  bool has_passed_over_site() const { return has_passed_over_site_; }
+  // The first values that learn() has seen in a field `site` which the SELECT does not name, and which are not the
+  // key's.
+  const std::set<std::string>& passed_over_sites() const { return passed_over_sites_; }
   // Says how many values of each reading count as NULL.
   std::vector<std::string> stray_words() const;
   // All fields after the record's own columns, separated by commas.
@@ -83,7 +96,8 @@ class Survey {
     FieldForms values = {};
   };
   Status read_members(std::string_view value);
-  void settle_site(const Event& event);
+  void rename_members(const Event& event, Origin origin);
+  bool keeps_site(const json::Field& member, const Event& event);
   Type type_of(const Seen& seen) const;
   // Null if there are too many fields.
   Seen* find(std::string_view name, std::size_t position);
@@ -91,7 +105,10 @@ class Survey {
   const Seen* column_for(const Seen& field) const;
 
   bool wants_all_ = false, names_site_ = false;
-  bool has_site_of_key_ = false, has_renamed_site_ = false, expects_readings_ = false, has_passed_over_site_ = false;
+  bool has_site_of_key_ = false, has_device_of_key_ = false, expects_readings_ = false;
+  std::vector<std::string_view> yielding_;  // the new names of the fields that the SELECT may see
+  std::set<std::string_view> renamed_;      // those of them that were given
+  std::set<std::string> passed_over_sites_;
   std::uint64_t overruled_sites_ = 0;  // fields that differ from the key
   unsigned taken_forms_ = 0;
   std::set<std::string> kept_words_;

@@ -34,7 +34,7 @@ void TopicTable::apply(const ops::EventView& record) {
   std::string entry;
   const Status usable = key.empty() || key.size() > 64 << 10
                             ? Error{Code::invalid, "a row of a table needs a key of at most 64 KiB"}
-                            : history_.take(event_with_value(record.value()), entry);
+                            : history_.take(event_with_value(record.value()), Origin::source, entry);
   if (!usable)
     entry = fmt::format("offset {} of {}-{}: {}", record.offset, topic_, record.partition.value(), usable.error().what);
   bytes_ += bytes_of_entry(key, entry);
@@ -62,7 +62,7 @@ Status TopicTable::read(ops::Cluster& cluster, const Query& outline) {
       done += range.from - from;
     }
   std::string unused;
-  for (const auto& [key, row] : rows_) TRY(current_.take(event_with_value(row), unused));
+  for (const auto& [key, row] : rows_) TRY(current_.take(event_with_value(row), Origin::source, unused));
   return Ok{};
 }
 

@@ -1,7 +1,6 @@
 // What a period learns from the records that it has not read.
 #include <algorithm>
 
-#include "common/text/connect_marks.h"
 #include "common/text/strings.h"
 #include "streams/ask/period.h"
 #include "streams/ask/progress_line.h"
@@ -36,8 +35,10 @@ std::vector<ops::Range> Period::newest_ranges(std::size_t source) const {
 Status Period::survey_silent_topic(ops::Cluster& cluster, std::size_t source) {
   Input& input = inputs_[source];
   return visit_ranges(cluster, source, newest_ranges(source), [&](const ops::EventView& view) {
-    input.holds_rows |= !view.header(text::mirror_header).empty();
-    if (const Event event = asked_event(outline_, source, view); !event.revision.retracted) input.survey.learn(event);
+    const Event event = asked_event(outline_, source, view);
+    input.holds_rows |= origin_of(view) == Origin::source;
+    input.has_results |= static_cast<bool>(event.revision);
+    if (!event.revision.retracted) input.survey.learn(event, origin_of(view));
     return true;
   });
 }
@@ -47,7 +48,10 @@ Result<bool> Period::find_field_of(ops::Cluster& cluster, std::size_t source, co
   Input& input = inputs_[source];
   if (input.survey.has_field(name)) return false;
   for (const std::string& field : input.lake_fields)
-    if (text::lower_case(field) == name) input.survey.learn_column(field, {});
+    if (text::lower_case(field) == name)
+      input.survey.learn_column(field, {});
+    else if (text::lower_case(field) == field_behind(name))
+      input.survey.learn_column(name, {});
   if (input.survey.has_field(name)) return true;
   bool found = false;
   const ops::Reader::Visit learn = [&](const ops::EventView& view) {
@@ -57,15 +61,15 @@ Result<bool> Period::find_field_of(ops::Cluster& cluster, std::size_t source, co
   TRY(turn_to(cluster, outline_.sources[source].topic));
   TRY(visit_ranges(cluster, source, newest_ranges(source), learn));
   if (found) return true;
-  auto asked = ranges_from(cluster, source, asked_times(question_).from);
-  if (!asked) return asked.error();
-  TRY(visit_ranges(cluster, source, std::move(*asked), learn));
+  TRY(visit_ranges(cluster, source, input.whole, learn));
   return found;
 }
 
 Result<bool> Period::find_field(ops::Cluster& cluster, const std::string& name) {
   for (std::size_t source = 0; source < inputs_.size() && has_input(); ++source) {
-    if (!is_narrow(source) && inputs_[source].heard && inputs_[source].lake_fields.empty()) continue;
+    const Input& input = inputs_[source];
+    const bool has_read_all = !is_narrow(source) && input.scope.times == all_times && input.lake_fields.empty();
+    if (has_read_all && input.heard) continue;
     if (auto found = find_field_of(cluster, source, name); !found || *found) return found;
   }
   return false;

@@ -232,7 +232,13 @@ Status use_rewritten(sqlite::Database& database, Draft& draft, Compiled& compile
   compiled.locality = compiled.uses_previous ? Locality::fleet : locality_of(draft);
   compiled.doubt = std::move(draft.first_doubt);
   add_may_equal(database, draft.joined_expressions.size());
-  auto statement = database.prepare(draft.text());
+  const std::string rewritten = draft.text();
+  if (rewritten.size() > sql_bytes_max)
+    return query.sql_error(
+        Code::invalid,
+        "the SELECT exceeds 1 MiB with its checks, which each nested date function doubles; give one "
+        "call several modifiers, as in date(x, '+1 day', '+1 month'), or move long lists to a table");
+  auto statement = database.prepare(rewritten);
   if (!statement && draft.merges_partial_rows) return statement.error();
   if (!statement) {
     LOG(warning,

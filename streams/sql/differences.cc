@@ -16,7 +16,7 @@ void call_noted_quotient(sqlite3_context* context, int count, sqlite3_value** ar
   if (any_null(2, arguments) || sqlite3_value_double(arguments[1]) == 0) return;
   const std::int64_t dividend = sqlite3_value_int64(arguments[0]), divisor = sqlite3_value_int64(arguments[1]);
   if (whole && (dividend != INT64_MIN || divisor != -1)) {
-    differences_of(context).dropped_fraction |= dividend % divisor != 0;
+    differences_of(context).dropped_fraction |= count == 2 && dividend % divisor != 0;
     return sqlite3_result_int64(context, dividend / divisor);
   }
   const double quotient = sqlite3_value_double(arguments[0]) / sqlite3_value_double(arguments[1]);
@@ -92,10 +92,7 @@ void Differences::watch(sqlite::Database& database) {
 
 std::vector<std::string> Differences::sentences() const {
   std::vector<std::string> all;
-  if (dropped_fraction)
-    all.emplace_back(
-        "a division of two whole numbers dropped its fraction, as 7 / 2 gives 3; write 1.0 * a / b to keep it, or "
-        "floor(1.0 * a / b) to drop it");
+  if (dropped_fraction) all.emplace_back(dropped_fraction_advice);
   if (kept_fraction)
     all.emplace_back(
         "x / 10 * 10 makes no buckets of a field, whose numbers keep their fraction; write floor(x / 10) * 10");

@@ -2,11 +2,17 @@
 // In a few places, SQLite answers an ordinary SELECT differently from PostgreSQL or DuckDB. A question keeps SQLite's
 // answer, which its query file would give too, and tells its author if the difference has touched a value. One thread.
 #include <string>
+#include <string_view>
 #include <vector>
 
 #include "common/sqlite/database.h"
 
 namespace edgelog::streams {
+
+// A question refuses its answer for this difference alone. A running query only reports it, and never stops.
+inline constexpr std::string_view dropped_fraction_advice =
+    "a division of two whole numbers dropped its fraction, as 7 / 2 gives 3; write 1.0 * a / b to keep it, or "
+    "floor(1.0 * a / b) to drop it";
 
 struct Differences {
   bool dropped_fraction = false;  // in a division of two whole numbers

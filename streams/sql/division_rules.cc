@@ -29,6 +29,15 @@ bool is_integer_field(const Query& query, const Expression& value) {
                              [&](const Source& source) { return std::ranges::any_of(source.declared, is_it); });
 }
 
+// As in `floor(hour / 6)` and `CAST(hour / 6 AS INTEGER)`, whose author wants no fraction.
+bool asks_for_whole_number(const Draft& draft, const Expression& division) {
+  const Token &function = draft.tokens[division.first - std::min<std::size_t>(division.first, 2)],
+              &next = draft.tokens[division.last + 1];
+  if (!draft.tokens[division.first - 1].is("(")) return false;
+  if (function.is_any({"floor", "trunc"})) return next.is(")");
+  return function.is("cast") && next.is("as") && draft.tokens[division.last + 2].text.find("int") != std::string::npos;
+}
+
 // A file's warning lasts until it is edited, so it is only for ratios, totals and fields, and not for `hour / 6`.
 bool is_watched_in_file(const Draft& draft, const Expression& division) {
   const bool says_how =
@@ -48,6 +57,7 @@ bool is_watched_in_file(const Draft& draft, const Expression& division) {
 void watch_division(Draft& draft, const Expression& division, std::string_view ending) {
   if (!(draft.query.is_question() || is_watched_in_file(draft, division)) || time_unit_of(division) != TimeUnit::none)
     return;
+  if (asks_for_whole_number(draft, division)) return;
   draft.replace(division.operands[0].last + 1, ",");
   draft.wrap(division, "noted_quotient(", ending);
 }

@@ -35,7 +35,7 @@ std::string_view Draft::written(TokenRange range) const {
 
 std::string Draft::text(TokenRange range) const {
   std::string text;
-  for (std::size_t i = range.first; i <= range.last; ++i) {
+  for (std::size_t i = range.first; i <= range.last && text.size() <= sql_bytes_max; ++i) {
     if (i > range.first) text.append(query.sql, tokens[i - 1].end, tokens[i].at - tokens[i - 1].end);
     const Change& change = changes_[i];
     text.append(change.before).append(change.instead.empty() ? written({i, i}) : change.instead).append(change.after);

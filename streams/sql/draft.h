@@ -17,6 +17,9 @@ namespace edgelog::streams {
 
 using ColumnNames = std::set<std::pair<std::string, std::string>>;  // table, column
 
+// Of a SELECT, as it is written and with the checks that the rules add.
+inline constexpr std::size_t sql_bytes_max = 1 << 20;
+
 class Draft {
  public:
   explicit Draft(const Query& of)
@@ -33,6 +36,7 @@ class Draft {
   void replace(TokenRange range, std::string text);
 
   std::string_view written(TokenRange range) const;  // by the query's author
+  // It ends early once it is longer than sql_bytes_max, since each repeated argument can double it.
   std::string text(TokenRange range) const;
   std::string text() const { return query.sql.substr(0, tokens[0].at) + text({0, tokens.size() - 1}); }
   bool is_changed(TokenRange range) const { return text(range) != written(range); }

@@ -362,10 +362,10 @@ def test_a_period_in_a_where_reads_little_and_misses_nothing(fleet):
     ]:
         assert fleet.same(f'{ask}{{{condition}}}', '--zone', 'Europe/Amsterdam')[0]['k']
     assert 3 * fleet.fetched_by('consume', 'events', '--from', '2026-03-22', '--to', '2026-03-23') < whole
-    # A field of the events takes the column's place.
+    # A field of the events yields to the column.
     fleet.produce('events', [('ams/0', {'n': 1, 'event_time': '2020-01-01', 'device': 'pump'})])
-    for condition in ("event_time < '2021-01-01'", "device = 'pump'"):
-        assert fleet.same(f'{ask}{{{condition}}}')[0]['k'] == 1
+    for condition, count in (("event_time < '2021-01-01'", 0), ("device = 'pump'", 0), ("device_text = 'pump'", 1)):
+        assert fleet.same(f'{ask}{{{condition}}}')[0]['k'] == count
 
 
 @pytest.mark.full

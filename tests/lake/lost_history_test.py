@@ -23,7 +23,10 @@ class History(UnionTest):
     def count(self, *flags):
         """The number of events, and the error if the answer is not whole."""
         asked = self.world.run('query', 'SELECT count(*) AS n FROM climate', '--json', *flags)
-        return json.loads(asked.stdout or '{}').get('n'), asked.stderr if asked.returncode else ''
+        if not asked.returncode:
+            return json.loads(asked.stdout)['n'], ''
+        rest = self.world.run('query', 'SELECT count(*) AS n FROM climate', '--json', '--partial', *flags)
+        return json.loads(rest.stdout or '{}').get('n'), asked.stderr
 
     def offer(self, lake):
         listed = self.world.edgelog('consume', 'edgelog.connect.lakes', '--key', lake.name, '--json').splitlines()
@@ -145,7 +148,7 @@ class Removal(UnionTest):
 
     def test_removing_a_broker_names_the_history_that_only_its_lake_has(self):
         def answer():
-            asked = self.world.run('query', 'SELECT count(*) AS n FROM climate', '--json')
+            asked = self.world.run('query', 'SELECT count(*) AS n FROM climate', '--json', '--partial')
             return asked.stdout.strip(), 'are missing' in asked.stderr
 
         leaving = self.archive(readings(range(5), timestamp=LAST_YEAR_MS), name='server-4')

@@ -35,8 +35,9 @@ class Answers(UnionTest):
         self.assertEqual(sum(step['events'] for step in steps), 5)
         self.assertRegex(steps[0]['missing']['text'], named)
         asked = world.run('query', 'SELECT count(*) AS n FROM climate', '--json')
-        self.assertEqual((asked.returncode, json.loads(asked.stdout)), (1, {'n': 5}))
+        self.assertEqual((asked.returncode, asked.stdout), (1, ''))
         self.assertRegex(asked.stderr, named)
+        self.assertEqual(world.ask('SELECT count(*) AS n FROM climate', '--partial'), [{'n': 5}])
         self.assertEqual(len(Follower(world, 'climate').catch_up()), 5)
 
         for period in ({'from_ms': began, 'to_ms': began + 1}, {'from_ms': began + 4 * DAY_MS}):
@@ -90,5 +91,5 @@ class Answers(UnionTest):
         lake.catch_up('climate')
         world.trim('climate')
         self.assertEqual(answers(), [[{'n': 1}]] * 2)
-        for own in ("device = 'pump'", "event_time < '2002-01-01'"):
+        for own in ("device_text = 'pump'", "event_time_text < '2002-01-01'"):
             self.assertEqual(world.ask(f"SELECT t_c FROM climate WHERE site = 'south' AND {own}"), [{'t_c': 5}])

@@ -32,7 +32,10 @@ class Gaps(UnionTest):
         """The number of events, and the error if the answer is not whole."""
         asked = self.world.run('query', f'SELECT count(*) AS n FROM {topic}', '--json', *flags)
         self.assertEqual(asked.returncode != 0, 'are missing' in asked.stderr, asked.stderr)
-        return json.loads(asked.stdout)['n'], asked.stderr if asked.returncode else ''
+        if not asked.returncode:
+            return json.loads(asked.stdout)['n'], ''
+        self.assertEqual(asked.stdout, '')
+        return self.world.ask(f'SELECT count(*) AS n FROM {topic}', '--partial', *flags)[0]['n'], asked.stderr
 
     def start_lake(self, topic='climate', more=''):
         lake = Lake(self.world, 'years', [topic]).start(f'union_read = true\n{more}')
@@ -76,7 +79,7 @@ class Gaps(UnionTest):
         world.trim('climate')
         events, error = self.count()
         self.assertEqual(events, 1)
-        self.assertRegex(error, r'between 2024-03-10\S+ and 2024-03-10\S+ and between 2024-07-10\S+ and 2024-07-10.*repair')
+        self.assertRegex(error, r'between 2024-03-10\S+ and 2024-03-10.* between 2024-07-10\S+ and 2024-07-10.*repair')
         self.assertRegex(self.count('--from', '2024-03-01', '--to', '2024-04-01')[1], '2024-03-10')
         self.assertEqual(self.count('--from', '2024-04-01', '--to', '2024-07-01'), (1, ''))
         self.assertIn('missing', world.api('topics/climate/messages', 'admin', by='timestamp', from_ms=NOW_MS))
@@ -102,6 +105,8 @@ class Gaps(UnionTest):
         self.lose_first_five('climate')
         lake = self.start_lake()
         self.assertEqual(self.count(), (5, ''))
+        self.assertEqual(self.count('--from', '100h'), (4, ''))
+        self.assertIn("older than the topic's retention", self.count('--from', '30d')[1])
         self.assertNotIn('warning', str(lake.states()))
 
     def test_a_topic_that_was_recreated_before_union_read_is_warned_of(self):

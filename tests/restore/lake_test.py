@@ -40,13 +40,15 @@ class Restores(UnionTest):
         self.assertEqual(self.charted(), count)
         self.assert_questions_find(range(count))
 
-    def assert_period_is_named(self, printed):
+    def assert_period_is_named(self, rest=None):
         for path in ('messages', 'series'):
             self.assertIn('was restored', self.world.api(f'topics/climate/{path}', 'admin', key='north/hall')['missing']['text'])
         self.assertIn('was restored', self.world.api('topics/climate/csv', 'admin', 503)['error'])
         asked = self.world.run('query', 'SELECT count(*) FROM climate')
         self.assertEqual((asked.returncode, 'was restored' in asked.stderr), (1, True), asked.stderr)
-        self.assertEqual(asked.stdout.split()[-1:], printed)
+        self.assertEqual(asked.stdout, '')
+        if rest is not None:
+            self.assertEqual(self.world.ask('SELECT count(*) AS n FROM climate', '--partial'), [{'n': rest}])
 
     def test_each_event_comes_once_while_retention_passes_a_refill(self):
         world, lake = self.world, self.lake
@@ -62,7 +64,7 @@ class Restores(UnionTest):
         world.restore(backup)
         world.produce('climate', refills[8] + readings([9]))  # below its former offset
 
-        self.assert_period_is_named(printed=['5'])  # as in a rehearsal
+        self.assert_period_is_named(rest=5)  # as in a rehearsal
         self.assertEqual(followed(hasty), [0, 1, 2, 8, 9])
         self.assertTrue(any('missing' in answer for answer in hasty.answers))
         lake.start(PAUSED).await_reason('paused')
@@ -74,7 +76,7 @@ class Restores(UnionTest):
         self.assertEqual(followed(waiting), [*range(12)])
         lake.await_offer('climate', 'lost_until_ms')
         lake.process.stop()
-        self.assert_period_is_named(printed=[])
+        self.assert_period_is_named()
         lake.start()
         self.store(readings([12]))
         for start in (4, 7, 9):
@@ -167,7 +169,7 @@ class Restores(UnionTest):
         shutil.rmtree(data)
         shutil.move(snapshot, data)
         self.world.start_log()
-        self.assert_period_is_named(printed=['3'])
+        self.assert_period_is_named(rest=3)
         self.store(readings([6]))
         self.assert_all_find(7)
 

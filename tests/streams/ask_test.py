@@ -37,7 +37,7 @@ class Ask(live.TestCase):
     def ask(self, sql, *flags, code=0):
         done = self.call('edgelog', 'query', sql, '--brokers', self.stage.brokers, *flags)
         self.assertEqual(done.returncode, code, done.stderr)
-        self.stderr = done.stderr
+        self.stderr = live.without_zone(done.stderr)
         return done.stdout
 
     def rows(self, sql, *flags):
@@ -166,8 +166,7 @@ class Ask(live.TestCase):
         self.assertEqual(self.rows("SELECT key FROM climate WHERE temperature_c = 'unavailable'"), [('c',)])
         self.assertEqual(self.rows('SELECT state FROM states'), [(7,), ('open',), (9,)])
         self.assertEqual(self.rows('SELECT count(state), max(state) FROM states'), [(3, 9)])
-        self.assertEqual(self.rows('SELECT max(device) FROM climate'), [('own',)])
-        self.assertIn('device is a field of the events', self.stderr)
+        self.assertEqual(self.rows('SELECT max(device) FROM climate'), [('d',)])
 
     def test_a_plain_limit_stops_reading(self):
         self.stage.topic('long')
@@ -289,7 +288,9 @@ class Reader(harness.TestCase):
             self.assertEqual(done.returncode, 0, done.stderr)
         done = self.call('edgelog', 'query', TOP, *self.login('analyst', outside))
         self.assertEqual((done.returncode, done.stdout), (0, 'key\ttop\na\t20\n'))
-        self.assertRegex(done.stderr, r'^edgelog: it is unknown whether all sites.*may not read edgelog.sites.*\n$')
+        self.assertRegex(
+            done.stderr, r'^edgelog: times are in .*\nedgelog: it is unknown whether all sites.*may not read edgelog.sites.*\n$'
+        )
         done = self.call('edgelog', 'query', 'SELECT count(*) FROM doors', *self.login('analyst', outside))
         self.assertEqual((done.returncode, done.stdout), (1, ''))
         self.assertRegex(done.stderr, 'doors.*(?i:authori|right)')

@@ -52,17 +52,15 @@ SAME = [
 
 # The question, and what standard error must say.
 NOTED = [
-    ('SELECT count(temperature_c) / count(*) FROM climate', 'dropped its fraction'),
     ('SELECT lux / 250 * 250 FROM climate LIMIT 50', 'makes no buckets'),
     ("SELECT count(*) FROM climate WHERE device LIKE 'hall'", 'another case'),
     ('SELECT sum(CAST(temperature_c AS INTEGER)) FROM climate', 'would round'),
-    ('SELECT count(*) / count(temperature_c) FROM climate GROUP BY device', 'division by zero'),
+    ('SELECT 1.0 * count(*) / count(temperature_c) FROM climate GROUP BY device', 'division by zero'),
     ('SELECT lux % (lux - lux) FROM climate LIMIT 1', 'division by zero'),
     ("SELECT (extra ->> '$.none' IS NULL) / 0 FROM climate LIMIT 1", 'division by zero'),
     ('SELECT CAST(lux AS BOOLEAN) FROM climate LIMIT 5', 'write x <> 0'),
     ("SELECT lux || ' lx' FROM climate LIMIT 1", "such as '3.0'"),
     ("SELECT count(*) FROM climate WHERE CAST(lux AS TEXT) = '500'", "such as '3.0'"),
-    ('SELECT max(unixepoch(event_time) / 86400) FROM climate', 'dropped its fraction'),
     ('SELECT lux FROM climate UNION SELECT 1 INTERSECT SELECT 1', 'would apply it first'),
 ]
 
@@ -206,7 +204,7 @@ class Questions(live.TestCase):
         flags = '--json', '--zone', ZONE, '--table', f'rooms={self.folder}/rooms.csv', '--brokers', self.stage.brokers
         done = self.call('edgelog', 'query', sql, *flags)
         self.assertEqual(done.returncode, code, done.stderr)
-        self.stderr = done.stderr
+        self.stderr = live.without_zone(done.stderr)
         return [[comparable(value) for value in json.loads(line).values()] for line in done.stdout.splitlines()]
 
     def expected(self, sql):
@@ -224,6 +222,10 @@ class Questions(live.TestCase):
             with self.subTest(sql):
                 self.ask(sql)
                 self.assertIn(note, self.stderr)
+        for value in ('count(temperature_c) / count(*)', 'max(unixepoch(event_time) / 86400)'):
+            with self.subTest(value):
+                self.assertEqual(self.ask(f'SELECT {value} FROM climate', code=1), [])
+                self.assertIn('dropped its fraction', self.stderr)
         for condition, advice in SHIFTED:
             with self.subTest(condition):
                 self.ask(f'SELECT count(*) FROM climate WHERE {condition}', code=2)

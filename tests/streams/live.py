@@ -1,11 +1,17 @@
 """A test with a broker of its own, and a consumer that applies corrections as the manual describes."""
 
 import json
+import re
 
 from tests.e2e import logs
 from tests.streams.stage import Results, Stage
 from tests.support import harness
 from tests.support.apache_kafka import require_log
+
+
+def without_zone(stderr):
+    """The notes of an ad hoc query, without the line that names its time zone."""
+    return re.sub(r'\Aedgelog: times are in .*\n', '', stderr)
 
 
 class Current(Results):

@@ -82,22 +82,23 @@ class Questions(live.TestCase):
         self.assertEqual(self.rows(BY_TENANT, '--table', 'rooms'), [])
         self.assertIn('rooms: the lookup table has no rows', self.stderr)
 
-    def test_without_the_flag_the_answer_stays_and_a_note_names_the_flag(self):
-        note = 'counts every past version of a row.*--table rooms'
-        self.assertEqual(dict(self.rows(BY_TENANT.replace(' AS key', ''))), {7: 3, 'Alder': 4, 'Birch': 3, 'Cedar': 1})
-        self.assertRegex(self.stderr, note)
-        for sql, flags in ((BY_TENANT, ('--from', '1m')), ('SELECT count(*) FROM rooms', ())):
-            self.rows(sql, *flags)
-            self.assertRegex(self.stderr, note)
+    def test_a_join_with_rows_is_refused_until_a_flag_says_table_or_events(self):
+        for flags in ((), ('--from', '1m')):
+            self.assertEqual(self.rows(BY_TENANT, *flags, code=1), [])
+            self.assertRegex(self.stderr, 'each past version of a row.*--table rooms.*--events rooms')
+        versions = self.rows(BY_TENANT.replace(' AS key', ''), '--events', 'rooms')
+        self.assertEqual(dict(versions), {7: 3, 'Alder': 4, 'Birch': 3, 'Cedar': 1})
+        self.rows('SELECT count(*) FROM rooms')
+        self.assertRegex(self.stderr, 'counts every past version of a row.*--table rooms')
         self.stage.topic('owners', **{'cleanup.policy': 'compact'})
-        self.rows('SELECT count(*) FROM climate JOIN owners USING (key)')
+        self.rows('SELECT count(*) FROM climate JOIN owners USING (key)', code=1)
         self.assertIn('--table owners', self.stderr)
         self.rows('SELECT count(*) FROM owners')
         self.assertNotIn('--table', self.stderr)
 
     def test_a_saved_question_runs_and_one_without_the_flag_is_told_the_key(self):
         self.rows(BY_TENANT, '--table', 'rooms', '--window', '1h', '--save', self.stage.dir / 'tenants.toml')
-        self.rows(BY_TENANT, '--window', '1h', '--save', self.stage.dir / 'versions.toml')
+        self.rows(BY_TENANT, '--events', 'rooms', '--window', '1h', '--save', self.stage.dir / 'versions.toml')
         instance = self.stage.start()
         eventually(
             self.stage.results('tenants').final,
@@ -108,13 +109,14 @@ class Questions(live.TestCase):
         tried = self.call('edgelog-streams', 'try', self.stage.dir / 'tenants.toml', stdin=line)
         self.assertIn('the table rooms is empty', tried.stderr)
 
-    def test_a_site_that_only_a_field_names_gets_a_note(self):
+    def test_a_site_that_only_a_field_names_is_refused(self):
         self.stage.topic('meters')
         for key, site, kwh in [('gate-1/m1', 'Amsterdam', 5), ('gate-1/m2', 'Rotterdam', 7), ('gate-2/m3', 'Rotterdam', 1)]:
             self.stage.send('meters', {'site': site, 'kwh': kwh}, key=key)
         self.stage.flush()
-        self.assertEqual(self.rows("SELECT sum(kwh) FROM meters WHERE site = 'Rotterdam'"), [(None,)])
+        self.assertEqual(self.rows("SELECT sum(kwh) FROM meters WHERE site = 'Rotterdam'", code=1), [])
         self.assertRegex(self.stderr, 'field site.*site_text')
+        self.assertEqual(self.rows("SELECT sum(kwh) FROM meters WHERE site = 'offline'"), [(None,)])
         self.assertEqual(self.rows("SELECT sum(kwh) FROM meters WHERE site_text = 'Rotterdam'"), [(8,)])
         self.assertNotIn('site_text', self.stderr)
         self.rows("SELECT count(*) FROM climate WHERE site = 'Rotterdam'")

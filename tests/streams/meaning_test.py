@@ -158,7 +158,7 @@ class Rewordings(live.TestCase):
         self.stage.flush()
         done = self.call('edgelog', 'query', sql, '--json', '--brokers', self.stage.brokers, *flags)
         self.assertEqual(done.returncode, 0, f'{sql}\n{done.stderr}')
-        self.stderr = done.stderr
+        self.stderr = live.without_zone(done.stderr)
         return Counter(json.loads(line)['r'] for line in done.stdout.splitlines())
 
     def test_a_true_condition_or_a_further_column_changes_no_answer(self):

@@ -3,8 +3,8 @@
 
 #include "ops/model/alerts.h"
 #include "ops/model/format.h"
-#include "ops/model/history.h"
 #include "ops/model/series.h"
+#include "ops/model/timeline.h"
 
 namespace edgelog::ops {
 namespace {
@@ -134,8 +134,8 @@ TEST(Series, KeepsASpikeInBoundedSpace) {
   EXPECT_DOUBLE_EQ(series.buckets().at(noon).mean, (60 - 90.5) / 4);
 }
 
-TEST(History, EndsWithSixHours) {
-  History history;
+TEST(Timeline, EndsWithSixHours) {
+  Timeline history;
   for (std::int64_t ms = 0; ms < 86'400'000; ms += 5000) history.add({ms, {static_cast<double>(ms), 0}});
   EXPECT_EQ(history.points().back().at_ms - history.points().front().at_ms, 359 * 60'000);
   EXPECT_EQ(history.trend(), "growing");

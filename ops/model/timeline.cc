@@ -1,10 +1,10 @@
-#include "ops/model/history.h"
+#include "ops/model/timeline.h"
 
 #include <algorithm>
 
 namespace edgelog::ops {
 
-void History::add(const Point& sample) {
+void Timeline::add(const Point& sample) {
   while (!points_.empty() && points_.back().at_ms > sample.at_ms) points_.pop_back();  // the clock was set back
   sums_ = {sums_[0] + sample.values[0], sums_[1] + sample.values[1]};
   ++samples_;
@@ -15,7 +15,7 @@ void History::add(const Point& sample) {
   samples_ = 0;
 }
 
-void History::make_room() {
+void Timeline::make_room() {
   constexpr std::int64_t step_ms_max = 60'000;
   if (step_ms_ == step_ms_max) {
     points_.erase(points_.begin());
@@ -29,7 +29,7 @@ void History::make_room() {
   step_ms_ = std::min(step_ms_max, (points_.back().at_ms - points_.front().at_ms) / std::ssize(points_));
 }
 
-std::string_view History::trend() const {
+std::string_view Timeline::trend() const {
   if (points_.empty()) return "steady";
   const auto then = std::partition_point(points_.begin(), points_.end(), [this](const Point& point) {
     return point.at_ms < points_.back().at_ms - 120'000;

@@ -7,7 +7,7 @@
 
 namespace edgelog::ops {
 
-class History {
+class Timeline {
  public:
   struct Point {
     std::int64_t at_ms;
