@@ -58,9 +58,10 @@ class Building:
     supplies: list = field(default_factory=list)
     story: list = field(default_factory=list)
     troubles: list = field(default_factory=list)  # the times in which a flag is right
-    slack_ms: int = 0
+    slack_ms: int = 0  # how much time an unflagged month may have wrong
+    trouble_slack_ms: int = 0  # and how much more in those times
     marks: list = field(default_factory=list)
-    names: list = field(default_factory=list)
+    starts: dict = field(default_factory=dict)  # of each meter
 
     def live(self):
         self.supply('main', Supply(self.dice), '--total')
@@ -70,9 +71,16 @@ class Building:
                 self.dice.choice([366, self.dice.randrange(260, 350)]),
             )
             last = self.supply('annex', Supply(self.dice, first, end), '--beside')
+            forms = {'annex': {'replaces': []}, last[0]: {'replaces': last[1]}}
+            if first and self.starts['annex'] != MIDNIGHTS[first]:  # Its readings do not show when it began.
+                forms['annex']['first_day'] = str(DATES[first])
             if end < 366:
-                self.marks.append({'device': last[0], 'last_day': str(DATES[end - 1]), 'decided': True, 'replaces': last[1]})
+                forms[last[0]]['last_day'] = str(DATES[end - 1])
+            self.marks += [{'device': name, 'decided': True, **form} for name, form in forms.items() if len(form) > 1]
         return self
+
+    def is_healthy(self, start, end):
+        return not any(first < end and last > start for first, last in self.troubles)
 
     def supply(self, name, supply, flag):
         """Returns its last meter, and those that this replaces."""
@@ -88,10 +96,10 @@ class Building:
         if not is_decided:
             self.marks.append({'device': f'{name}-2'})  # as a program for version 0.9 does
             self.troubles.append((change, 2**50 if abs(old[-1] - new[0]) > 2 * DAY else end + DAY))
-            self.slack_ms += 7 * HOUR
+            self.trouble_slack_ms += 7 * HOUR
         elif old[-1] < new[0] or new[0] not in old:
             self.troubles.append((max(time for time in old if time < new[0]), new[0] + 1))
-            self.slack_ms += DAY
+            self.trouble_slack_ms += DAY
         return f'{name}-2', [{'key': f'{self.site}/{name}', 'topic': 'energy', 'field': 'energy_wh'}]
 
     def meter(self, name, supply, span, flags):
@@ -113,7 +121,7 @@ class Building:
             following = dict(itertools.pairwise(times))
             rows = [(time, round(supply.kwh_in(time, following[time]), 3)) for time in kept[:-1]]
         import_rows(self.site, rows, *flags, '--anyway', name=name, field='energy_wh' if is_counter else 'used_wh')
-        self.names.append(name)
+        self.starts[name] = times[0]
         return times
 
     def with_hole(self, times):
@@ -124,7 +132,7 @@ class Building:
         end = min(max(bisect.bisect(times, at + self.dice.choice([5, 40, 900]) * HOUR), first + 1), len(times) - 4)
         self.story.append(('hole', times[first - 1], times[end]))
         self.troubles.append((times[first - 1], times[end]))
-        self.slack_ms += 8 * HOUR if times[1] - times[0] < 20 * HOUR else 27 * HOUR
+        self.trouble_slack_ms += 8 * HOUR if times[1] - times[0] < 20 * HOUR else 27 * HOUR
         return times[:first] + times[end:]
 
     def readings(self, name, supply, times):
@@ -143,7 +151,7 @@ class Building:
             self.marks.append({'device': name, 'replaced_ms': at, **readings})
         if not readings:
             self.troubles.append((times[after - 1], times[after]))
-            self.slack_ms += HOUR
+            self.trouble_slack_ms += HOUR
         return [(time, old(time) if time < at else round(first + supply.kwh_in(at, time), 3)) for time in times]
 
 
@@ -155,13 +163,15 @@ def buildings():
         estate.add_user('keeper', 'caretaker', '--sites', 'seed-*', '--topics', 'energy')
         estate.add_user('analyst', 'reader', '--topics', 'energy')
         found = {seed: Building(f'seed-{seed}', random.Random(seed)).live() for seed in range(FIRST, LAST + 1)}
+        healthy = [one.is_healthy(*span) for one in found.values() for span in MONTHS.values()]
+        assert 0.2 < sum(healthy) / len(healthy) < 0.9, 'both kinds of months occur'
         until(lambda: estate.api('sites', 'keeper')['matching'] == len(found), 'the sites are listed')
         for building in found.values():
             for form in building.marks:
                 assert mark(building.site, **form) == 200
         last = found[LAST]
         assert mark(last.site, 'last', replaced_ms=1) == 200
-        until(lambda: len(estate.api(f'meters/{last.site}', 'keeper')['meters']) > len(last.names), 'the marks are read')
+        until(lambda: len(estate.api(f'meters/{last.site}', 'keeper')['meters']) > len(last.starts), 'the marks are read')
         replaced = {(one.site, form['device']) for one in found.values() for form in one.marks if 'replaced_ms' in form}
         until(lambda: len(published()) == len(replaced) + 1, 'readers know the replacements')
         yield found
@@ -186,10 +196,12 @@ def test_each_month_is_true_or_flagged_and_no_healthy_month_is_flagged(buildings
         (start, end), use = MONTHS[bar['label']], bar['use']
         true = sum(supply.kwh_in(start, end) for supply in building.supplies)
         why = f'{bar["label"]}: {use} for {true}; {building.story} {building.marks} {answer["steps"]}'
-        if not any(first < end and last > start for first, last in building.troubles):
+        is_healthy = building.is_healthy(start, end)
+        slack_ms = building.slack_ms + (0 if is_healthy else building.trouble_slack_ms)
+        if is_healthy:
             assert use['used'] is not None and not use['in_doubt'], why
         if use['used'] is not None and not use['in_doubt']:
-            assert abs(use['used'] - true) <= 1.5 + PEAK_KWH_A_DAY * building.slack_ms / DAY, why
+            assert abs(use['used'] - true) <= 1.5 + PEAK_KWH_A_DAY * slack_ms / DAY, why
 
 
 @pytest.mark.full
@@ -204,7 +216,7 @@ def test_a_readers_sql_agrees_with_the_console(buildings):
     shown = {
         (key, bar['label']): bar['use']['used']
         for building in buildings.values()
-        for key in (f'{building.site}/{name}' for name in building.names)
+        for key in (f'{building.site}/{name}' for name in building.starts)
         for bar in months(building.site, meter=key, topic='energy')['bars']
         if bar['use']['used']
     }

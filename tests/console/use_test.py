@@ -1,6 +1,7 @@
 """The console's figures of use agree with `edgelog query`, and only the right people see and mark them."""
 
 import json
+from datetime import date, timedelta
 
 import pytest
 
@@ -55,14 +56,16 @@ def test_hours_days_and_months_agree_with_a_question_across_a_change_of_the_cloc
     for by, form in (('hour', '%Y-%m-%d %H:00'), ('day', '%Y-%m-%d'), ('month', '%Y-%m')):
         rows = estate.edgelog(
             'query',
-            f"SELECT strftime('{form}', event_time) AS at, total(consumption(energy_wh)) / 1000 AS kwh "
+            f"SELECT strftime('{form}', event_time) AS at, sum(consumption(energy_wh)) / 1000 AS kwh "
             "FROM energy WHERE site = 'own-a' GROUP BY 1",
             '--zone',
             ZONE.key,
             '--json',
         )
         shown = bars('own-a', by=by, since='2024-10-20', until='2024-11-10')
-        assert shown == {row['at']: row['kwh'] for row in map(json.loads, rows.splitlines())}
+        assert {at: kwh for at, kwh in shown.items() if kwh} == {
+            row['at']: row['kwh'] for row in map(json.loads, rows.splitlines()) if row['kwh']
+        }
         assert sum(shown.values()) == 273
     assert list(bars('own-a', 'year_before', until='2025-12-31').values()) == list(shown.values())
     assert chart('own-a', 'use-csv', since='2024-11-01', until='2024-11-01')['csv'].endswith(
@@ -123,7 +126,8 @@ def test_a_bill_counts_for_the_time_that_the_counter_does_not_cover(site, bills,
     import_rows(
         site, [(ms(f'2025-0{n + 1}-01'), kwh) for n, kwh in enumerate((310, 280, 310, 300)[:bills])], '--total', field='used_wh'
     )
-    import_rows(site, [(ms(first) + n * DAY, 5000 + 10 * n) for n in range(days)], '--overlap', 'add')
+    midnights = [ms(str(date.fromisoformat(first) + timedelta(n))) for n in range(days)]
+    import_rows(site, [(time, 5000 + 10 * n) for n, time in enumerate(midnights)], '--overlap', 'add')
     await_import(site, 'keeper')
     shown = [bar['use'] for bar in chart(site, since='2025-01-01', until='2025-04-30')['bars']]
     assert [(round(use['used']), use['in_doubt']) for use in shown] == months
@@ -295,8 +299,9 @@ def test_the_lake_and_the_log_give_one_total_and_a_missing_lake_is_named():
     assert '--overlap' in take('live', around_now)
     assert asked('own-b', '--from', '2024-04-01T00:00Z', '--to', '2024-05-01T00:00Z') == 0
     assert asked('own-b') == 3614
-    quiet = {meter['key']: meter['archived_until'] for meter in chart('own-lake', 'meters', archived=1)['meters']}
+    quiet = {meter['key']: meter['archived_until'] for meter in estate.api('meters/own-lake', 'admin', archived=1)['meters']}
     assert list(quiet) == ['own-lake/main', 'own-lake/quiet'] and all(quiet.values())
+    assert [meter['key'] for meter in chart('own-lake', 'meters', archived=1)['meters']] == ['own-lake/main']  # No site sent it.
     import_rows('own-lake', rows[10:])
     await_import('own-lake', 'keeper')
     assert bars('own-lake', until='2024-01-31') == {'2024-01': 20}, chart('own-lake', until='2024-01-31')['missing']
