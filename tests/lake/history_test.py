@@ -6,6 +6,7 @@ import time
 
 from procs import write_text
 
+from tests.lake.union import Lake
 from tests.lake.union_test import DAY_MS, UnionTest, readings
 
 NOW_MS = int(time.time() * 1000)
@@ -53,7 +54,10 @@ class OneHistory(UnionTest):
 
     def test_an_import_that_the_lake_never_got_is_missing_at_the_times_of_its_events(self):
         world = self.world
-        lake = self.archive(readings([0], timestamp=NOW_MS - DAY_MS))
+        world.produce('climate', readings([0], timestamp=NOW_MS - DAY_MS))
+        lake = Lake(world, 'years', ['climate']).start()
+        lake.catch_up('climate')
+        lake.await_offer('climate')
         lake.process.stop()
         self.import_2019()
         world.trim('climate')

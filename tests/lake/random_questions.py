@@ -110,7 +110,7 @@ class Questions:
     def aggregate(self) -> str:
         function = self.usually(['count', 'sum', 'total', 'avg', 'min', 'max'], ['median', 'latest'])
         value = self.usually([*NUMBERS, 'consumption(energy_wh)'], [*ODD_FIELDS, 't + 1', 'DISTINCT t'])
-        return self.chance.choice([f'{function}({value})'] * 4 + ['count(*)', f'round({function}({value}) / count(*), 3)'])
+        return self.chance.choice([f'{function}({value})'] * 4 + ['count(*)', f'round(1.0 * {function}({value}) / count(*), 3)'])
 
     def grouping(self) -> str:
         groups = self.some(PLACES, 2) + [self.usually([*PERIODS, 't > 20'], ODD_GROUPS) for _ in range(self.chance.randrange(2))]

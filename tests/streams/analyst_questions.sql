@@ -213,7 +213,7 @@ SELECT coalesce(nullif(unit, ''), 'none') AS unit, count(*) FROM house GROUP BY 
 SELECT extract(hour FROM event_time)::int / 4 AS block, sum(people) FROM people GROUP BY 1 ORDER BY 1;
 -- duckdb: SELECT extract(hour FROM event_time)::int // 4 AS block, sum(people) FROM people GROUP BY 1 ORDER BY 1;
 -- advice: %H the hour
--- again: SELECT CAST(strftime('%H', event_time) AS INTEGER) / 4 AS block, sum(people) FROM people GROUP BY 1 ORDER BY 1;
+-- again: SELECT floor(CAST(strftime('%H', event_time) AS INTEGER) / 4) AS block, sum(people) FROM people GROUP BY 1 ORDER BY 1;
 
 -- 48 Highest setpoints first, NULLs as they fall
 SELECT setpoint, count(*) FROM flat GROUP BY setpoint ORDER BY setpoint DESC LIMIT 3;

@@ -243,7 +243,7 @@ class Ask(live.TestCase):
         eventually(lambda: (len(warm.all()), len(found.final(MIDNIGHT + DAY))), (2, 2))
         self.stage.send('climate', {'temperature_c': 1}, MIDNIGHT)
         self.stage.send('climate', {'temperature_c': -9}, MIDNIGHT + HOUR, key='b', partition=1)
-        eventually(lambda: found.final(MIDNIGHT + DAY), {('a', MIDNIGHT): {'c': 31}})
+        eventually(lambda: found.final(MIDNIGHT + DAY), {('a', MIDNIGHT): {'window_end_ms': MIDNIGHT + HOUR, 'c': 31}})
         self.assertEqual(self.rows('SELECT key, c FROM hourly', '--to', '2d'), [('a', 31)])
         self.assertEqual(self.rows('SELECT time_ms, c FROM hourly', '--to', '2d'), [(MIDNIGHT, 31)])
         self.ask('SELECT window_start_ms, c FROM hourly', code=2)

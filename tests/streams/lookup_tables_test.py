@@ -102,7 +102,10 @@ class Questions(live.TestCase):
         instance = self.stage.start()
         eventually(
             self.stage.results('tenants').final,
-            {('Alder', MIDNIGHT): {'n': 1}, ('Birch', MIDNIGHT): {'n': 1}, ('Birch', MIDNIGHT + HOUR): {'n': 2}},
+            {
+                (tenant, start): {'window_end_ms': start + HOUR, 'n': n}
+                for tenant, start, n in [('Alder', MIDNIGHT, 1), ('Birch', MIDNIGHT, 1), ('Birch', MIDNIGHT + HOUR, 2)]
+            },
         )
         eventually(lambda: 'tables.rooms' in instance.json('/queries/versions').get('reason', ''))
         line = json.dumps({'key': 'ams/hall', 'time_ms': MIDNIGHT})
