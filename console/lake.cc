@@ -52,7 +52,9 @@ Result<http::Answer> answer_lake(Visit& visit) {
   std::set<std::string> names;
   std::vector<std::string> lakes;
   json::Reader reader;
-  for (const Address& worker : visit.console.watcher.options().workers) {
+  std::vector<Address> workers = visit.console.watcher.options().workers;
+  if (workers.empty()) workers.push_back({"127.0.0.1", 8083});  // where a server has edgelog-connect
+  for (const Address& worker : workers) {
     const auto body = http::fetch(worker.host, worker.port, "/lakes", seconds(2));
     if (!body) continue;  // Only edgelog-connect has this page. Silent workers are named below.
     for (const json::Value& json : Object::parse(reader, *body).array("lakes", lakes_max)) {

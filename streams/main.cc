@@ -11,11 +11,12 @@
 #include "common/base/log.h"
 #include "common/io/process.h"
 #include "common/worker/pause.h"
-#include "ops/adapters/worker_announcer.h"
 #include "streams/ask/command.h"
-#include "streams/runtime/routes.h"
+#include "streams/runtime/catalog.h"
+#include "streams/runtime/reload.h"
+#include "streams/runtime/service.h"
 #include "streams/runtime/settings.h"
-#include "streams/runtime/summary.h"
+#include "streams/trial/chain.h"
 #include "streams/trial/command.h"
 
 using namespace edgelog;
@@ -53,31 +54,9 @@ int answer_question(int argc, char** argv) {
 Status serve(const streams::StreamsConfig& config) {
   const io::Signals signals{SIGHUP, SIGINT, SIGTERM};
   io::raise_open_files_limit();  // each task has several clients, each with three descriptors for each broker
-  TRY(streams::query_files(config.queries));
+  if (config.pipeline_ca_file.empty()) TRY(streams::query_files(config.queries));
   TRY(claim_directory(config.environment.data));
-  http::Readiness readiness;
-  readiness.set("queries", "starting");
-  streams::Catalog catalog(config.environment, config.queries, readiness);
-  const auto& kafka = config.environment.kafka;
-  ops::WorkerAnnouncer announcer({"streams", config.announce, config.admin.port, kafka.brokers, kafka.properties});
-  http::Server server({.purpose = "admin HTTP"});
-  http::serve_health(server, readiness);
-  streams::serve_queries(server, config.environment, catalog, config.token, announcer.name());
-  TRY(server.start(config.admin.host, config.admin.port));
-  LOG(info, "queries from {}; status: http://{}:{}/queries", config.queries, config.admin.host, server.port());
-  const auto reload = [&] {
-    if (const Status status = catalog.reload(); !status) LOG(error, "{}", status.error().what);
-    readiness.clear("queries");
-  };
-  reload();
-  announcer.start([&] { return streams::status_json(catalog, announcer.name()); });
-  for (int number = 0; number != SIGINT && number != SIGTERM; number = signals.wait(seconds(3600)))
-    if (number == SIGHUP) reload();
-  LOG(info, "stopping");
-  announcer.ask_to_stop();
-  // The next start repeats what is not committed.
-  if (!catalog.stop(seconds(8)) || !announcer.stop()) std::_Exit(EXIT_SUCCESS);
-  return Ok{};
+  return streams::run_service(config, signals);
 }
 
 }  // namespace
@@ -87,6 +66,8 @@ int main(int argc, char** argv) {
   keep_freed_memory();
   if (argc > 1 && std::string_view(argv[1]) == "ask") return answer_question(argc - 1, argv + 1);
   if (argc > 1 && std::string_view(argv[1]) == "try") return streams::try_command(argc - 1, argv + 1);
+  if (argc > 1 && std::string_view(argv[1]) == "chain") return streams::chain_command(argc - 1, argv + 1);
+  if (argc > 1 && std::string_view(argv[1]) == "reload") return streams::reload_command(argc - 1, argv + 1);
   streams::StreamsConfig config;
   if (const auto code = streams::read_config(argc, argv, config)) return *code;
   worker::watch_for_pause(argc, argv);

@@ -47,7 +47,7 @@ void publish_survey(Cluster& cluster, Survey& survey, const WatchConfig& config,
     snapshot->watch = {snapshot->at_ms, std::ssize(config.destinations), board.problems.load()};
     snapshot->watch.refilled_ms = refilled_ms;
     record_sites(cluster, *snapshot);
-    if (!worker::is_paused()) ask_workers(workers_in_use(config.workers), *snapshot);
+    if (!worker::is_paused()) ask_workers(config.workers, *snapshot);
     surveyed.sites = std::make_shared<const Presences>(presence_of(*snapshot));
     if (snapshot->unreadable.size() == snapshot->unreadable_losses) board.sites.store({surveyed.at, surveyed.sites});
     surveyed.snapshot = std::make_shared<const Snapshot>(std::move(*snapshot));

@@ -11,7 +11,9 @@ namespace {
 Cells worker_cells(const Worker& worker, std::int64_t now_ms) {
   const bool has_stopped = worker.stopped && worker.state == WorkerState::silent;
   return {worker.name,
-          has_stopped ? "Stopped" : label(worker.state_name()),
+          worker.has_twin ? "Shares its name"
+          : has_stopped   ? "Stopped"
+                          : label(worker.state_name()),
           worker.watched ? "yes" : "no",
           worker.host,
           duration_text(std::max<std::int64_t>(0, now_ms - worker.heard_ms)),
@@ -81,7 +83,7 @@ Result<Snapshot> survey_with_jobs(Call& call, SurveyParts parts) {
   if (!listed) return listed.error();
   parts.groups = parts.workers = true;
   auto snapshot = call.survey(parts);
-  if (snapshot) ask_workers(workers_in_use(*listed), *snapshot);
+  if (snapshot) ask_workers(*listed, *snapshot);
   return snapshot;
 }
 

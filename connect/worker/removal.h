@@ -6,6 +6,8 @@
 
 namespace edgelog::connect {
 
+// Returns whether there was a slot or a publication. Code::locked: a worker still runs the source.
+Result<bool> drop_slot(const SourceConfig& source);
 // Returns the exit code.
 int remove_source(const ConnectConfig& config, const std::string& name);
 

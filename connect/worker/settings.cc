@@ -13,6 +13,8 @@
 #include "connect/worker/kinds.h"
 #include "ops/adapters/local_times.h"
 #include "ops/adapters/worker_announcer.h"
+#include "ops/pipeline/connectors.h"
+#include "ops/pipeline/subscription.h"
 
 namespace edgelog::connect {
 namespace {
@@ -137,33 +139,37 @@ DatabaseSettings read_database(const config::Table& table) {
   return database;
 }
 
-SinkConfig read_sink(const std::string& name, const config::Table& table) {
+void read_webhook(const config::Table& table, SinkConfig& sink) {
+  sink.webhook = table.required_text("url");
+  std::vector<std::string> formats;
+  for (const FormatKind& known : format_kinds()) formats.emplace_back(known.name);
+  sink.format = table.choice("format", sink.format, formats);
+  if (const FormatKind* kind = format_kind(sink.format); kind != nullptr && !has_scheme(sink.webhook, kind->schemes))
+    table.refuse("url", kind->example);
+  else if (has_password(sink.webhook))
+    table.refuse("headers_file", "a file with an Authorization header, and no password in the URL");
+  sink.proxy = table.text("proxy", "");
+  if (!sink.proxy.empty() && !sink.proxy.starts_with("http://") && !sink.proxy.starts_with("https://"))
+    table.refuse("proxy", "http://HOST:PORT or https://HOST:PORT");
+  sink.headers_file = table.file("headers_file");
+  sink.timeout = table.duration("timeout", sink.timeout);
+  if (const std::size_t at = sink.webhook.find("precision=");
+      sink.format != "json" && at != std::string::npos && !sink.webhook.substr(at).starts_with("precision=n"))
+    table.refuse("format", "\"json\", or a url without precision=, because times are sent in nanoseconds");
+}
+
+SinkConfig read_sink(const std::string& name, const config::Table& table, const config::Table& connection) {
   SinkConfig sink;
   sink.name = name;
   sink.topics = table.texts("topics", {});
   if (sink.topics.empty()) table.refuse("topics", "a list of topics, such as [\"climate\"]");
   if (std::set(sink.topics.begin(), sink.topics.end()).size() < sink.topics.size())
     table.refuse("topics", "a list that names each topic once");
-  if (table.has("url")) {
-    sink.webhook = table.required_text("url");
-    std::vector<std::string> formats;
-    for (const FormatKind& known : format_kinds()) formats.emplace_back(known.name);
-    sink.format = table.choice("format", sink.format, formats);
-    if (const FormatKind* kind = format_kind(sink.format); kind != nullptr && !has_scheme(sink.webhook, kind->schemes))
-      table.refuse("url", kind->example);
-    else if (has_password(sink.webhook))
-      table.refuse("headers_file", "a file with an Authorization header, and no password in the URL");
-    sink.proxy = table.text("proxy", "");
-    if (!sink.proxy.empty() && !sink.proxy.starts_with("http://") && !sink.proxy.starts_with("https://"))
-      table.refuse("proxy", "http://HOST:PORT or https://HOST:PORT");
-    sink.headers_file = table.file("headers_file");
-    sink.timeout = table.duration("timeout", sink.timeout);
-    if (const std::size_t at = sink.webhook.find("precision=");
-        sink.format != "json" && at != std::string::npos && !sink.webhook.substr(at).starts_with("precision=n"))
-      table.refuse("format", "\"json\", or a url without precision=, because times are sent in nanoseconds");
+  if (connection.has("url")) {
+    read_webhook(connection, sink);
     return sink;
   }
-  sink.database = read_database(table);
+  sink.database = read_database(connection);
   sink.table = table.text("table", "");
   sink.latest = table.choice("rows", "all", {"all", "latest"}) == "latest";
   sink.keeps_history = table.has("rows") && !sink.latest;
@@ -188,13 +194,13 @@ SinkConfig read_sink(const std::string& name, const config::Table& table) {
   return sink;
 }
 
-SourceConfig read_source(const std::string& name, const config::Table& table) {
+SourceConfig read_source(const std::string& name, const config::Table& table, const config::Table& connection) {
   SourceConfig source;
   source.name = name;
-  source.database = read_database(table);
+  source.database = read_database(connection);
   constexpr std::string_view scheme = "sqlite:";
   if (std::string& url = source.database.url; source.database.sqlite())
-    url = fmt::format("{}{}", scheme, table.locate(url.substr(scheme.size())));
+    url = fmt::format("{}{}", scheme, connection.locate(url.substr(scheme.size())));
   source.table = table.required_text("table");
   source.key = table.text("key", "");
   source.topic = table.text("topic", name);
@@ -209,30 +215,21 @@ SourceConfig read_source(const std::string& name, const config::Table& table) {
   return source;
 }
 
+void check_connector_name(const std::string& name, const config::Table& table) {
+  if (!valid_name(name)) table.refuse("", "a name of 1 to 100 characters of a-z, 0-9, _ and -");
+}
+
+std::string slot_of(std::string name) {
+  std::ranges::replace(name, '-', '_');
+  return name;
+}
+
 Status read_connectors(const config::Table& root, ConnectConfig& config) {
-  const auto named = [](const std::string& name, const config::Table& table) {
-    if (!valid_name(name)) table.refuse("", "a name of 1 to 100 characters of a-z, 0-9, _ and -");
-  };
-  for (const auto& [name, table] : root.named_tables("sink")) {
-    named(name, table);
-    config.sinks.push_back(read_sink(name, table));
-  }
-  std::set<std::string, std::less<>> slots;
-  for (const auto& [name, table] : root.named_tables("source")) {
-    named(name, table);
-    config.sources.push_back(read_source(name, table));
-    if (!config.sources.back().changes) continue;
-    std::string slot = name;
-    std::replace(slot.begin(), slot.end(), '-', '_');
-    if (slot.size() > slot_name_max || !slots.insert(slot).second)
-      table.refuse("",
-                   fmt::format("a name of at most {} characters that differs from the other sources' in more than - "
-                               "and _: it names a replication slot",
-                               slot_name_max));
-  }
+  for (const char* kind : {"sink", "source"})
+    for (const auto& [name, table] : root.named_tables(kind)) read_connector(kind, name, table, table, config);
   std::set<std::string> places;
   for (const auto& [name, table] : root.named_tables("lake")) {
-    named(name, table);
+    check_connector_name(name, table);
     const lake::Settings& lake = config.lakes.emplace_back(lake::read_settings(name, table));
     const std::string place = lake.store.endpoint + lake.store.url.substr(0, lake.store.url.find_last_not_of('/') + 1);
     if (!places.insert(place).second) table.refuse("url", "a place of its own: another lake is kept there");
@@ -248,6 +245,8 @@ std::vector<const char*> without_removal(int argc, const char* const* argv, Conn
   std::vector<const char*> rest;
   for (int i = 0; i < argc; ++i) {
     const std::string_view word = argv[i];
+    if (word == "--config" && i + 1 < argc) config.file = argv[i + 1];
+    if (word.starts_with("--config=")) config.file = word.substr(word.find('=') + 1);
     if (word == "--remove-source")
       config.removes = i + 1 < argc ? argv[++i] : "";
     else if (word.starts_with("--remove-source="))
@@ -259,6 +258,21 @@ std::vector<const char*> without_removal(int argc, const char* const* argv, Conn
 }
 
 }  // namespace
+
+void read_connector(const std::string& kind, const std::string& name, const config::Table& table,
+                    const config::Table& connection, ConnectConfig& config) {
+  check_connector_name(name, table);
+  if (kind == "sink") return config.sinks.push_back(read_sink(name, table, connection));
+  SourceConfig source = read_source(name, table, connection);
+  const auto shares_slot = [&](const SourceConfig& other) {
+    return other.changes && slot_of(other.name) == slot_of(name);
+  };
+  if (source.changes && (name.size() > slot_name_max || std::ranges::any_of(config.sources, shares_slot)))
+    table.refuse("", fmt::format("a name of at most {} characters that differs from the other sources' in more than - "
+                                 "and _: it names a replication slot",
+                                 slot_name_max));
+  config.sources.push_back(std::move(source));
+}
 
 std::optional<int> read_config(int argc, const char* const* argv, ConnectConfig& config) {
   config::Settings settings(
@@ -276,9 +290,14 @@ std::optional<int> read_config(int argc, const char* const* argv, ConnectConfig&
   settings.check([&] { return ops::check_announced_name(config.announce); });
   settings.add("kafka_config", config.kafka_config, "a TOML file whose [kafka] table has TLS and login for the brokers",
                "programs can share one; its properties replace those of the own [kafka] table");
+  settings.add("pipeline_ca_file", config.pipeline_ca_file, pipeline::ca_file_meaning, pipeline::ca_file_reason);
+  config.connections = pipeline::connections_folder;
+  settings.add("connections", config.connections, "directory with a NAME.toml for each connection of the pipeline",
+               "beside the other configuration");
+  settings.add("data", config.data, "directory for the pipeline's last good definition", "where the service has it");
   settings.nested(sample, [&](const config::Table& root) { return read_connectors(root, config); });
   settings.check([&]() -> Status {
-    if (config.sinks.empty() && config.sources.empty() && config.lakes.empty())
+    if (config.sinks.empty() && config.sources.empty() && config.lakes.empty() && config.pipeline_ca_file.empty())
       return Error{
           Code::invalid,
           "expected at least one [sink.NAME] or [source.NAME], or a [lake.NAME]: --print-config shows examples"};

@@ -8,6 +8,7 @@
 
 #include "common/base/time.h"
 #include "common/config/quantity.h"
+#include "common/config/table.h"
 #include "lake/catalog/settings.h"
 #include "lake/settings/settings.h"
 
@@ -49,6 +50,8 @@ struct ConnectConfig {
   std::string admin = "127.0.0.1:8083";
   config::Endpoint admin_endpoint;
   std::string announce, kafka_config;
+  std::string file;  // that --config names
+  std::string pipeline_ca_file, connections, data = "/var/lib/edgelog-connect";
   std::vector<std::pair<std::string, std::string>> kafka;  // librdkafka's properties
   std::vector<SinkConfig> sinks;
   std::vector<SourceConfig> sources;
@@ -57,6 +60,11 @@ struct ConnectConfig {
   std::optional<std::string> removes;                 // --remove-source
   bool checks = false;                                // --check-config: try everything, change nothing
 };
+
+// Adds a [sink.NAME] or a [source.NAME]. `connection` has the keys that say where its other end is; in a worker's own
+// file, that is `table` itself. What is wrong is refused in the tables.
+void read_connector(const std::string& kind, const std::string& name, const config::Table& table,
+                    const config::Table& connection, ConnectConfig& config);
 
 // The code to exit with, if the program shall not run.
 std::optional<int> read_config(int argc, const char* const* argv, ConnectConfig& config);

@@ -2,6 +2,7 @@
 
 #include <fmt/format.h>
 
+#include "common/json/builder.h"
 #include "common/json/writer.h"
 #include "connect/core/sheet.h"
 
@@ -39,7 +40,8 @@ std::string status_html(const Connectors& connectors) {
   return out + "</table><p><a href=\"/status\">JSON</a> · <a href=\"/metrics\">metrics</a></p></html>\n";
 }
 
-std::string status_json(const Connectors& connectors, const std::string& worker) {
+std::string status_json(const Connectors& connectors, const std::vector<StoppedConnector>& stopped,
+                        const std::string& worker) {
   std::string out = "{\"connectors\":[";
   for (const auto& connector : connectors) {
     const worker::JobStatus status = connector->status();
@@ -61,6 +63,10 @@ std::string status_json(const Connectors& connectors, const std::string& worker)
         "bytes\":{}}}",
         status.since.value(), report.records.value(), report.lag.value(), report.misfits.value(),
         report.dead_letters.value(), report.missing.value(), report.retained_wal.value());
+  }
+  for (const auto& [kind, name, reason] : stopped) {
+    if (out.back() == '}') out += ',';
+    out += json::Builder().text("name", name).text("kind", kind).text("state", "stopped").text("reason", reason).json();
   }
   return out + "],\"worker\":" + json::quoted(worker) + "}\n";
 }

@@ -8,6 +8,11 @@ namespace edgelog::connect {
 
 std::string status_html(const Connectors& connectors);
 // `worker` is the name under which this worker announces itself.
-std::string status_json(const Connectors& connectors, const std::string& worker);
+// A connector of the pipeline that this worker cannot start.
+struct StoppedConnector {
+  std::string kind, name, reason;
+};
+std::string status_json(const Connectors& connectors, const std::vector<StoppedConnector>& stopped,
+                        const std::string& worker);
 
 }  // namespace edgelog::connect

@@ -5,6 +5,18 @@
 #include "ops/model/alerts.h"
 
 namespace edgelog::ops {
+namespace {
+
+// Announcements have no SQL, so the console asks this machine's worker for it, at the usual port only.
+std::vector<Address> local_streams_worker(const Snapshot& snapshot) {
+  constexpr std::uint16_t port = 9500;
+  const bool runs_here = std::ranges::any_of(snapshot.workers, [](const Worker& worker) {
+    return worker.watched && worker.state == WorkerState::running && worker.port == port && worker.host == this_host();
+  });
+  return runs_here ? std::vector<Address>{{"127.0.0.1", port}} : std::vector<Address>{};
+}
+
+}  // namespace
 
 Watcher::Watcher(WatchOptions options) : options_(std::move(options)) {
   readiness_.set("log", "not read yet");
@@ -67,7 +79,7 @@ Snapshot Watcher::next_snapshot(Survey& survey) {
     return old;
   }
   if (!before->log_error.empty()) LOG(info, "the log answers again");
-  ask_workers(workers_in_use(options_.workers), *taken);
+  ask_workers(options_.workers.empty() ? local_streams_worker(*taken) : options_.workers, *taken);
   const Group* const watchers = find_named(taken->groups, watch_group);
   taken->watch.has_left = watchers != nullptr && watchers->state == "empty" && taken->watch.written_ms < taken->at_ms;
   add_rates(*taken, *before);

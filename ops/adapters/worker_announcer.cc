@@ -4,6 +4,7 @@
 #include <unistd.h>
 
 #include "common/base/log.h"
+#include "common/io/process.h"
 #include "common/worker/wait.h"
 #include "ops/kafka/options.h"
 #include "ops/kafka/table_writer.h"
@@ -19,7 +20,14 @@ std::string announced_name(const AnnounceOptions& options) {
   return fmt::format("{}/{}:{}", options.program, check_worker_name(host) ? host : "host", number);
 }
 
-Result<ClusterOptions> announcer_login(const AnnounceOptions& options) {
+const std::string& process_id() {
+  static const std::string id = fmt::format("{:016x}", io::random_seed());
+  return id;
+}
+
+}  // namespace
+
+Result<ClusterOptions> worker_login(const AnnounceOptions& options) {
   const auto addresses = parse_addresses("brokers", fmt::format("{}", fmt::join(options.brokers, ",")));
   if (!addresses) return addresses.error();
   if (addresses->empty()) return Error{Code::invalid, "brokers: expected at least one"};
@@ -27,8 +35,6 @@ Result<ClusterOptions> announcer_login(const AnnounceOptions& options) {
   if (!security) return security.error();
   return ClusterOptions{*addresses, seconds(5), *security};
 }
-
-}  // namespace
 
 Status check_announced_name(const std::string& name) { return check_worker_name(name); }
 
@@ -56,13 +62,14 @@ Status WorkerAnnouncer::run(const std::atomic<bool>& stop) {
 }
 
 Status WorkerAnnouncer::announce_until_stopped(const std::atomic<bool>& stop) {
-  const auto login = announcer_login(options_);
+  const auto login = worker_login(options_);
   if (!login) return login.error();
   Cluster cluster(*login);
   TRY(cluster.refresh(workers_topic));
   TRY(ensure_workers_topic(cluster));
   TableWriter writer(cluster, workers_topic);
   Worker self{.name = name_, .host = this_host(), .port = options_.admin_port, .watched = !options_.name.empty()};
+  self.process = process_id();
   std::string announced_states;
   for (Instant due{}; !stop; worker::wait_for(seconds(1), stop)) {
     const std::string status = status_(), states = states_of_jobs(status);
@@ -73,6 +80,7 @@ Status WorkerAnnouncer::announce_until_stopped(const std::atomic<bool>& stop) {
     announced_states = states;
     due = io::boottime_now() + milliseconds(announce_every_ms);
   }
+  if (returns_) return Ok{};
   self.stopped = true;
   writer.put(name_, self.watched ? std::optional(encode_announcement(self, status_())) : std::nullopt);
   return writer.flush();

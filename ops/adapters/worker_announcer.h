@@ -8,6 +8,7 @@
 #include <vector>
 
 #include "common/worker/job.h"
+#include "ops/kafka/cluster.h"
 
 namespace edgelog::ops {
 
@@ -25,6 +26,9 @@ inline constexpr const char* announce_reason = "a trial raises no alert";
 // For the value of --announce. An empty one is right too.
 Status check_announced_name(const std::string& name);
 
+// How the worker's own threads reach the log.
+Result<ClusterOptions> worker_login(const AnnounceOptions& options);
+
 class WorkerAnnouncer {
  public:
   explicit WorkerAnnouncer(AnnounceOptions options);
@@ -33,8 +37,11 @@ class WorkerAnnouncer {
   const std::string& name() const { return name_; }
   // `status` returns the worker's /status. The announcer's thread calls it until stop() has succeeded.
   void start(std::function<std::string()> status);
-  // Begins to announce that the worker has stopped.
-  void ask_to_stop() { job_.ask_to_stop(); }
+  // Begins to announce that the worker has stopped, unless it `returns` at once with other jobs.
+  void ask_to_stop(bool returns) {
+    returns_ = returns;
+    job_.ask_to_stop();
+  }
   // False if a broker still blocks the thread after a few seconds; see worker::stop_all().
   [[nodiscard]] bool stop() { return worker::stop_all({&job_}, seconds(3)); }
 
@@ -46,6 +53,7 @@ class WorkerAnnouncer {
   const AnnounceOptions options_;
   const std::string name_;
   std::function<std::string()> status_;
+  std::atomic<bool> returns_{false};
   std::optional<Code> failure_;  // of the announcer's thread
   http::Readiness unseen_readiness_;
   worker::Job job_;  // As a job, it stays silent while a restore is being rehearsed.

@@ -67,22 +67,6 @@ Result<std::vector<Address>> registered_workers(const ClusterSettings& settings)
   return parse_addresses(*file + ": workers", file->empty() ? "" : list_in(*file, "workers"));
 }
 
-// systemd makes a service's folder in /var/lib when it first starts it.
-std::vector<Address> workers_in_use(std::vector<Address> workers, const std::string& root) {
-  constexpr std::uint16_t connect_port = 8083, streams_port = 9500;
-  const auto exists = [&](const std::string& path) {
-    std::error_code ignored;
-    return std::filesystem::exists(std::filesystem::symlink_status(root + path, ignored));
-  };
-  std::erase_if(workers, [&](const Address& worker) {
-    if (worker.host != "127.0.0.1" || (worker.port != connect_port && worker.port != streams_port)) return false;
-    const std::string name = worker.port == connect_port ? "connect" : "streams";
-    return exists("/etc/edgelog/" + name) && !exists("/var/lib/edgelog-" + name) &&
-           !exists("/etc/systemd/system/multi-user.target.wants/edgelog-" + name + ".service");
-  });
-  return workers;
-}
-
 bool names_a_log(const ClusterSettings& settings) {
   const auto file = find_login_file(settings);
   return !file || !file->empty() || !or_environment(settings.brokers, "EDGELOG_BROKERS").empty();

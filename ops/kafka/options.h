@@ -20,11 +20,8 @@ bool names_a_log(const ClusterSettings& settings);
 // For a broker that cannot be reached: where its address and the login came from, and where to look next.
 std::string connection_advice(const ClusterSettings& settings);
 
-// `workers` in the file that has the login, where `edgelog setup` registers those of its machine.
+// `workers` in the file that has the login.
 Result<std::vector<Address>> registered_workers(const ClusterSettings& settings);
-// Without the packaged services that `edgelog setup` has configured, but nobody has ever enabled or started.
-std::vector<Address> workers_in_use(std::vector<Address> workers, const std::string& root = "");
-
 // "host:port,host:port"; `setting` names it in errors.
 Result<std::vector<Address>> parse_addresses(std::string_view setting, std::string_view list);
 

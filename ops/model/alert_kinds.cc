@@ -156,6 +156,10 @@ constexpr FaultRow faults[] = {
     {"worker", today, warning, "No status from {}", "worker", "connectors",
      "Start edgelog-connect or edgelog-streams there. If you have removed it, run `edgelog worker forget NAME`, or "
      "take its address out of `workers`."},
+    {"twin_workers", today, warning, "Workers share {}", "name", "connectors",
+     "Give each machine a host name of its own, or each worker its own `--announce`, and restart the workers."},
+    {"pipeline", today, warning, "{} not following the pipeline", "worker", "connectors",
+     "Their jobs go on as they were. Remove the cause, and run `sudo edgelog apply FOLDER`."},
 };
 // clang-format on
 

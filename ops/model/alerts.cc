@@ -237,6 +237,14 @@ void examine_workers(const Snapshot& snapshot, Findings& findings) {
     if (text::skip(reason, '(')) reason.remove_suffix(1);
     findings.push_back({"worker", address, std::string(reason)});
   }
+  std::set<std::string> shared_names;
+  for (const Worker& worker : snapshot.workers) {
+    if (!worker.watched || worker.state != WorkerState::running) continue;
+    if (worker.has_twin && shared_names.insert(worker.name).second)
+      findings.push_back({"twin_workers", worker.name, "two workers have this name"});
+    if (worker.pipeline && !worker.pipeline->problem.empty())
+      findings.push_back(finding_by_reason("pipeline", worker.name, worker.pipeline->problem));
+  }
 }
 
 void add_alert(const FaultRow& rule, const Findings& findings, std::int64_t examples_max, std::vector<Alert>& alerts) {

@@ -8,6 +8,7 @@ namespace edgelog::ops {
 namespace {
 
 constexpr std::size_t announced_workers_max = 1000, declared_services_max = 1000, worker_name_bytes_max = 100;
+constexpr std::size_t processes_of_name_max = 8;
 constexpr std::string_view service_key_prefix = "group/";
 constexpr const char* job_lists[] = {"connectors", "queries"};
 
@@ -62,7 +63,8 @@ std::string encode_announcement(const Worker& self, std::string_view status) {
   const Object told = Object::parse(reader, status);
   json::Builder out;
   out.integer("v", 1).text("host", self.host).integer("port", self.port);
-  out.boolean("watched", self.watched).boolean("stopped", self.stopped);
+  out.boolean("watched", self.watched).boolean("stopped", self.stopped).text("process", self.process);
+  if (told.has("pipeline")) out.raw("pipeline", told.value("pipeline").raw);
   for (const char* list : job_lists) {
     std::vector<std::string> jobs;
     for (const json::Value& job : told.array(list, worker_jobs_max)) jobs.push_back(announced_job({reader, job.raw}));
@@ -73,8 +75,9 @@ std::string encode_announcement(const Worker& self, std::string_view status) {
 
 std::string states_of_jobs(std::string_view status) {
   json::Reader reader;
-  const Worker worker = parse_worker(reader, Object::parse(reader, status), "");
-  std::string states;
+  const Object told = Object::parse(reader, status);
+  const Worker worker = parse_worker(reader, told, "");
+  std::string states(told.value("pipeline").raw);
   for (const auto* jobs : {&worker.connectors, &worker.queries})
     for (const Job& job : *jobs) states += fmt::format("{} {} {}\n", job.name, job.state, job.reason.empty());
   return states;
@@ -105,13 +108,26 @@ void Announcements::clear() {
   outputs_.clear();
 }
 
+// After a restart, the former process is never heard again. One that speaks after a later one has a twin.
+Announcements::Heard& Announcements::move_to_end(Processes& processes, const Worker& worker) {
+  const auto known = std::ranges::find(processes, worker.process, [](const Heard& one) { return one.worker.process; });
+  if (known == processes.end()) {
+    if (processes.size() == processes_of_name_max)
+      processes.erase(std::ranges::min_element(processes, {}, &Heard::was_twin));
+    return processes.emplace_back();
+  }
+  if (known + 1 != processes.end() && !worker.stopped)
+    for (auto each = known; each != processes.end(); ++each) each->was_twin = true;
+  std::rotate(known, known + 1, processes.end());
+  return processes.back();
+}
+
 void Announcements::add_worker(const std::string& name, const Object& told, std::int64_t at_ms) {
   if (told.count("v") < 1) {
     heard_.erase(name);
     return;
   }
   if (!heard_.contains(name) && !make_room()) return;
-  Heard& heard = heard_[name];
   Worker worker = parse_worker(reader_, told, name);
   worker.name = name;
   worker.host = told.text("host");
@@ -119,22 +135,24 @@ void Announcements::add_worker(const std::string& name, const Object& told, std:
   worker.heard_ms = at_ms;
   worker.watched = told.is_true("watched");
   worker.stopped = told.is_true("stopped");
+  worker.process = told.text("process", 32);
+  Heard& heard = move_to_end(heard_[name], worker);
   for (const auto jobs : {&Worker::connectors, &Worker::queries})
     for (Job& job : worker.*jobs) {
       job.watched = worker.watched;
       job.announced = true;
       add_job_rate(job, heard.worker.*jobs, at_ms - heard.worker.heard_ms);
     }
-  heard = {std::move(worker), at_ms};
+  heard = {std::move(worker), at_ms, heard.was_twin};
 }
 
 // Each killed trial leaves a record. The oldest gives way, so that they cannot crowd out a watched worker.
 bool Announcements::make_room() {
   if (heard_.size() < announced_workers_max) return true;
   const auto oldest = std::ranges::min_element(heard_, {}, [](const auto& entry) {
-    return std::pair(entry.second.worker.watched, entry.second.worker.heard_ms);
+    return std::pair(entry.second.back().worker.watched, entry.second.back().worker.heard_ms);
   });
-  if (oldest->second.worker.watched) return false;
+  if (oldest->second.back().worker.watched) return false;
   heard_.erase(oldest);
   return true;
 }
@@ -142,24 +160,40 @@ bool Announcements::make_room() {
 // A worker that was silent before the outage stays so, or its alert would end and begin again.
 void Announcements::note_read(std::int64_t now_ms) {
   if (std::exchange(had_outage_, false))
-    for (auto& [name, heard] : heard_)
-      if (read_ms_ - heard.silent_from_ms <= worker_silent_after_ms) heard.silent_from_ms = now_ms;
+    for (auto& [name, processes] : heard_)
+      for (Heard& heard : processes)
+        if (read_ms_ - heard.silent_from_ms <= worker_silent_after_ms) heard.silent_from_ms = now_ms;
   read_ms_ = now_ms;
+}
+
+// A former twin stays until it is forgotten, so that its death raises an alert like any other worker's.
+void Announcements::add_shown(const Processes& processes, std::vector<Worker>& workers) const {
+  const auto is_fresh = [this](const Heard& heard) {
+    return read_ms_ - heard.worker.heard_ms <= announcement_fresh_ms;
+  };
+  const auto is_live_twin = [&](const Heard& heard) {
+    return heard.was_twin && is_fresh(heard) && !heard.worker.stopped;
+  };
+  const bool clashes = std::ranges::count_if(processes, is_live_twin) > 1;
+  for (const Heard& heard : processes) {
+    if ((!heard.was_twin && &heard != &processes.back()) || (!heard.worker.watched && !is_fresh(heard))) continue;
+    Worker& worker = workers.emplace_back(heard.worker);
+    worker.has_twin = clashes && is_live_twin(heard);
+    if (worker.stopped || read_ms_ - heard.silent_from_ms > worker_silent_after_ms) worker.state = WorkerState::silent;
+  }
 }
 
 std::vector<Worker> Announcements::workers() const {
   std::vector<Worker> workers;
-  for (const auto& [name, heard] : heard_) {
-    if (!heard.worker.watched && read_ms_ - heard.worker.heard_ms > announcement_fresh_ms) continue;
-    Worker& worker = workers.emplace_back(heard.worker);
-    if (worker.stopped || read_ms_ - heard.silent_from_ms > worker_silent_after_ms) worker.state = WorkerState::silent;
-  }
+  for (const auto& [name, processes] : heard_) add_shown(processes, workers);
   return workers;
 }
 
 const Worker* Announcements::find(const std::string& name) const {
   const auto found = heard_.find(name);
-  return found == heard_.end() ? nullptr : &found->second.worker;
+  if (found == heard_.end()) return nullptr;
+  const auto twin = std::ranges::find(found->second, true, &Heard::was_twin);
+  return twin == found->second.end() ? &found->second.back().worker : &twin->worker;
 }
 
 }  // namespace edgelog::ops

@@ -20,8 +20,8 @@ inline constexpr std::size_t service_outputs_max = 100;
 // For the value of --announce. An empty one is right too.
 Status check_worker_name(std::string_view name);
 
-// The record's value for a worker whose /status is `status`. It takes host, port, `watched` and `stopped` from `self`,
-// and leaves out what may be secret: SQL, errors that quote events, and the users and parameters of URLs.
+// The record's value for a worker whose /status is `status`. It takes host, port, process, `watched` and `stopped`
+// from `self`, and leaves out what may be secret: SQL, errors that quote events, and the users and parameters of URLs.
 std::string encode_announcement(const Worker& self, std::string_view status);
 // Changes whenever a job of that /status begins, ends or changes its state.
 std::string states_of_jobs(std::string_view status);
@@ -42,7 +42,7 @@ class Announcements {
 
   // By name, as of the last read. A worker that is not watched is left out unless it is fresh.
   std::vector<Worker> workers() const;
-  // Also one that workers() leaves out.
+  // Also one that workers() leaves out. Of twins, the one that was heard longest ago.
   const Worker* find(const std::string& name) const;
   const ServiceOutputs& outputs() const { return outputs_; }
 
@@ -50,12 +50,17 @@ class Announcements {
   struct Heard {
     Worker worker;
     std::int64_t silent_from_ms = 0;
+    bool was_twin = false;  // It has run at the same time as another process of its name.
   };
+  using Processes = std::vector<Heard>;  // of one name, the last heard last
+
+  static Heard& move_to_end(Processes& processes, const Worker& worker);
+  void add_shown(const Processes& processes, std::vector<Worker>& workers) const;
   void add_worker(const std::string& name, const Object& told, std::int64_t at_ms);
   bool make_room();
 
   json::Reader reader_;
-  std::map<std::string, Heard> heard_;
+  std::map<std::string, Processes> heard_;
   ServiceOutputs outputs_;
   std::int64_t read_ms_ = 0;
   bool had_outage_ = false;

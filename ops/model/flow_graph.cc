@@ -27,6 +27,10 @@ std::vector<FlowStep> shown_steps(const Snapshot& snapshot, std::int64_t& omitte
   std::vector<FlowStep> steps = steps_of(snapshot);
   for (FlowStep& step : steps)
     for (auto* topics : {&step.reads, &step.tables, &step.writes}) std::erase_if(*topics, is_internal_topic);
+  // A server's lake waits for the topics of meters, which most servers never get.
+  for (FlowStep& step : steps)
+    if (step.part.kind == PartKind::lake && step.part.fault.empty())
+      std::erase_if(step.reads, [&](const std::string& name) { return !find_named(snapshot.topics, name); });
   std::erase_if(steps, [](const FlowStep& step) {
     return step.part.kind == PartKind::service && step.part.fault.empty() && step.reads.empty() && step.writes.empty();
   });

@@ -198,7 +198,10 @@ void FlowSteps::add_group(const Group& group) {
   part.group = group.name;
   if (group.lag >= 0) part.lag = group.lag;
   part.lag_ms = group.lag_ms;
-  if (part.fault.empty()) part.fault = fault_of_group(group);
+  // A script that has finished leaves such a group too. `edgelog group set` declares a service that must run.
+  const bool may_have_finished =
+      part.kind == PartKind::service && group.state == "empty" && !snapshot_.service_outputs.contains(group.name);
+  if (part.fault.empty() && !may_have_finished) part.fault = fault_of_group(group);
   if (!is_job) part.detail = group.members.empty() ? "no consumers" : plural(std::ssize(group.members), "consumer");
 }
 

@@ -43,6 +43,11 @@ Worker parse_worker(json::Reader& reader, const Object& status, const std::strin
     parsed.connectors.push_back(parse_job({reader, job.raw}, worker));
   for (const json::Value& job : status.array("queries", worker_jobs_max))
     parsed.queries.push_back(parse_job({reader, job.raw}, worker));
+  if (const json::Object followed = status.object("pipeline"); followed.valid()) {
+    parsed.pipeline = FollowedPipeline{followed.text("digest", 64), followed.text("problem", 1024)};
+    for (const json::Value& name : followed.array("connections", worker_jobs_max))
+      parsed.pipeline->connections.emplace_back(name.text.substr(0, 256));
+  }
   return parsed;
 }
 

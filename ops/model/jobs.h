@@ -2,6 +2,7 @@
 // Connectors and queries, and the workers that run them: edgelog-connect and edgelog-streams.
 #include <map>
 
+#include <optional>
 #include "ops/model/log.h"
 #include "ops/model/object.h"
 
@@ -29,6 +30,16 @@ struct Job {
 enum class WorkerState : std::uint8_t { running, silent, replaced };
 inline constexpr std::string_view worker_state_names[] = {"running", "silent", "replaced"};
 
+// What a worker that follows edgelog.pipeline says of that.
+struct FollowedPipeline {
+  std::string digest;  // of the version that it runs; empty: none was applied
+  std::string problem;
+  std::vector<std::string> connections = {};  // those that its server defines
+};
+
+// Begins the reason of a pipeline's connector on a server that lacks its connection.
+inline constexpr std::string_view no_connection_reason = "this server has no connection ";
+
 // A worker, as its /status or its announcement describes it.
 struct Worker {
   std::string name;  // connect/NAME or streams/NAME; empty: it is older than announcements
@@ -38,6 +49,9 @@ struct Worker {
   std::int64_t port = unknown, heard_ms = unknown;
   bool watched = false, stopped = false;
   WorkerState state = WorkerState::running;
+  std::string process = {};  // a random id, which tells a twin from a restart
+  bool has_twin = false;     // Another running worker has its name.
+  std::optional<FollowedPipeline> pipeline = {};
 
   std::string_view state_name() const { return worker_state_names[static_cast<std::size_t>(state)]; }
 };

@@ -37,6 +37,7 @@ std::set<std::string> add_all_listed(Snapshot& snapshot, const std::vector<Liste
   for (const ListedWorker& listed : all) {
     const std::optional<std::string> name = add_listed(snapshot, listed);
     for (Worker& worker : snapshot.workers) {
+      if (worker.has_twin) continue;  // The answer is that of only one of them.
       if (name.value_or("").empty() ? !is_at_address(worker, listed) : worker.name != *name) continue;
       known.insert(worker.name);
       worker.watched = true;
@@ -51,6 +52,16 @@ bool has_watched_twins(const std::vector<Job>& jobs, const std::vector<Job>& liv
     return std::ranges::any_of(
         live, [&](const Job& other) { return other.watched && other.name == job.name && other.kind == job.kind; });
   });
+}
+
+// A connector runs on the servers that have its connection. It is a fault only if none has.
+void drop_connectors_that_run_elsewhere(std::vector<Job>& connectors) {
+  const auto lacks_connection = [](const Job& job) { return job.reason.starts_with(no_connection_reason); };
+  std::set<std::pair<std::string, std::string>> connected;
+  for (const Job& job : connectors)
+    if (job.watched && !lacks_connection(job)) connected.emplace(job.kind, job.name);
+  std::erase_if(connectors,
+                [&](const Job& job) { return lacks_connection(job) && connected.contains({job.kind, job.name}); });
 }
 
 // The group also tells of workers that are too old to announce themselves, or may not.
@@ -82,6 +93,7 @@ void add_jobs(Snapshot& snapshot, const std::vector<ListedWorker>& listed) {
   const std::set<std::string> known = add_all_listed(snapshot, listed);
   for (const Worker& worker : snapshot.workers)
     if (worker.state == WorkerState::running && !known.contains(worker.name)) append_jobs(snapshot, worker);
+  drop_connectors_that_run_elsewhere(snapshot.connectors);
   for (Worker& worker : snapshot.workers) {
     if (worker.state != WorkerState::silent) continue;
     if (has_watched_twins(worker.connectors, snapshot.connectors) &&

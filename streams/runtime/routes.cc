@@ -75,9 +75,9 @@ bool is_local(const http::Request& request) {
 }  // namespace
 
 void serve_queries(http::Server& server, const Environment& environment, const Catalog& catalog,
-                   const std::string& token, const std::string& worker) {
+                   const std::string& token, const std::function<std::string()>& status) {
   for (const char* path : {"/", "/status", "/queries"})
-    server.get(path, [&, worker](const http::Request&) { return json_answer(status_json(catalog, worker)); });
+    server.get(path, [status](const http::Request&) { return json_answer(status()); });
   server.get("/metrics", [&](const http::Request&) { return answer_metrics(catalog); });
   const auto one_query = [&, has_token = !token.empty()](const http::Request& request) {
     if (!has_token && !is_local(request))

@@ -7,6 +7,7 @@
 
 #include "common/config/settings.h"
 #include "ops/adapters/worker_announcer.h"
+#include "ops/pipeline/subscription.h"
 #include "streams/runtime/catalog.h"
 
 namespace edgelog::streams {
@@ -24,6 +25,7 @@ config::Program streams_program() {
       "Runs SQL queries over topics and writes their results to other topics. A query is a TOML file with one SELECT.",
       {"edgelog-streams --brokers log:9092 --queries /etc/edgelog/queries --data /var/lib/edgelog-streams",
        "edgelog-streams --queries examples/queries --check-config    checks each query, its tables and topics",
+       "edgelog-streams reload --config streams.toml                 SIGHUP to $MAINPID; fails unless all queries run",
        "edgelog-streams try overheating.toml < climate.jsonl         without a broker; see try --help"}};
 }
 
@@ -105,6 +107,7 @@ std::optional<int> read_config(int argc, const char* const* argv, StreamsConfig&
   settings.add("admin", admin, "host:port of /queries, /results, /readyz and /metrics", "loopback: safe by default");
   settings.add("announce", config.announce, ops::announce_meaning, ops::announce_reason);
   settings.check([&] { return ops::check_announced_name(config.announce); });
+  settings.add("pipeline_ca_file", config.pipeline_ca_file, pipeline::ca_file_meaning, pipeline::ca_file_reason);
   settings.add("token_file", token_file, "file with the bearer token for results over HTTP",
                "without one, only this machine gets results");
   settings

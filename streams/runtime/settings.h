@@ -12,7 +12,7 @@ struct StreamsConfig {
   Environment environment{{{"127.0.0.1:9092"}, {}, "edgelog-streams"}, ""};
   std::string queries = "/etc/edgelog/queries";
   config::Endpoint admin;
-  std::string announce, token;
+  std::string announce, token, pipeline_ca_file;
 };
 
 // Gives the exit code if the program is not to run.

@@ -78,6 +78,7 @@ std::string query_json(const std::string& name, const Catalog::Entry& entry, boo
   std::string text = fmt::format(R"({{"name":{},"state":"{}","reason":{},"since_ms":{},"last_error":{})",
                                  json::quoted(name), sum.status.state, json::quoted(sum.status.reason),
                                  sum.status.since.value(), json::quoted(sum.last_error));
+  if (!entry.error.empty()) text += R"(,"file_error":)" + json::quoted(entry.error);
   if (!entry.job) return text + '}';
   const Query& query = entry.job->query();
   const Totals& totals = entry.job->totals();

@@ -12,6 +12,7 @@ class Expectation {
  public:
   Status read(const std::string& path);
   Status check(const Output& result);
+  bool is_met() const { return balances_.empty(); }
   // Prints the differences to stderr. True if there are none.
   bool report() const;
 

@@ -26,6 +26,8 @@ class Trial {
   Status take(const LineRecord& record);
   // Computes what has waited for the end of the input.
   Status finish();
+  // The first hundred, as JSON.
+  const std::vector<std::string>& dead_letters() const { return first_dead_letters_; }
   // For records from standard input: warns of each table whose topic had none among them.
   void report_empty_tables() const;
   // Prints dead letters and counts to stderr. Fails if there was nothing to work on.

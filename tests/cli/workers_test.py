@@ -134,3 +134,24 @@ def test_results_of_a_long_window_have_waited_only_since_they_were_written(resul
     until(lambda: time_lag() > 0, 'the results have waited')
     assert time_lag() < day_ms / 2
     assert 'group_lag' not in alerts()
+
+
+@pytest.mark.full
+def test_two_workers_of_one_name_are_both_shown_and_are_a_fault():
+    with sqlite3.connect(world.folder / 'halls.db') as database:
+        database.executescript('CREATE TABLE halls (id INTEGER PRIMARY KEY)')
+    twins = []
+    for port, table in ((811, 'tenants'), (812, 'halls')):
+        source = f'[source.{table}]\ntable = "{table}"\ndatabase = "sqlite:{world.folder}/{table}.db"\n'
+        config = write_text(world.folder / f'{table}.toml', f'brokers = ["{world.brokers}"]\n{source}')
+        flags = '--config', config, '--admin', f'127.0.0.1:{BASE + port}', '--announce', 'clone'
+        twins.append(world.start(table, world.bin / 'edgelog-connect', *flags))
+    until(lambda: 'twin_workers' in alerts(), twins[0].tail)
+    assert 'tenants' in alerts()['connector']
+    assert sorted(row['jobs'] for row in world.rows('worker', 'list') if row['name'] == 'connect/clone') == [
+        ['halls'],
+        ['tenants'],
+    ]
+    for twin in twins:
+        twin.stop()
+    assert 'twin_workers' not in alerts()

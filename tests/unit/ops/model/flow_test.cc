@@ -71,6 +71,12 @@ TEST_F(FlowTest, ADeadServiceMarksWhatIsBehindItOnceEventsHaveWaited) {
   EXPECT_THAT(parts("fault"), ElementsAre("4 service billing", "6 sink archive"));
 }
 
+TEST_F(FlowTest, AScriptThatHasFinishedAndALakeWithoutMetersAreHealthy) {
+  snapshot.groups.push_back({.name = "script", .state = "empty", .topics = {"climate"}, .lag = 9, .lag_ms = 900'000});
+  snapshot.connectors.push_back({.name = "all", .kind = "lake", .state = "running", .topics = {"climate", "water"}});
+  EXPECT_EQ(parts("ok"), parts());
+}
+
 TEST_F(FlowTest, AServiceThatDiesAtItsFirstEventIsNotHealthy) {
   snapshot.groups[0] = {.name = "billing", .state = "stable", .topics = {"averages"}};
   EXPECT_EQ(parts("ok").size(), 9U);

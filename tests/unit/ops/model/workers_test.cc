@@ -26,6 +26,9 @@ class Announced : public testing::Test {
   void announce(const std::string& name, const std::string& status, bool watched = true, bool stopped = false) {
     put(name, encode_announcement({.host = "host-1", .port = 8083, .watched = watched, .stopped = stopped}, status));
   }
+  void announce_as(const std::string& process, const std::string& status) {
+    put("connect/one", encode_announcement({.watched = true, .process = process}, status));
+  }
   void put(const std::string& key, const std::string& value) {
     log.add({.time_ms = now_ms, .record = {.key = as_bytes(key), .value = as_bytes(value)}});
   }
@@ -61,6 +64,33 @@ TEST_F(Announced, AWatchedWorkerRaisesAlertsUntilItIsForgotten) {
 TEST_F(Announced, AWorkerThatSaysItHasStoppedIsSilentAtOnce) {
   announce("connect/one", sink_status("running"), true, true);
   EXPECT_THAT(survey().silent_workers, ElementsAre("connect/one (it has stopped)"));
+}
+
+TEST_F(Announced, ARestartIsNoTwin) {
+  for (const char* process : {"a", "a", "b", "c", "c"}) announce_as(process, sink_status("running"));
+  EXPECT_EQ(survey().workers.size(), 1U);
+  EXPECT_THAT(alerts(), IsEmpty());
+}
+
+TEST_F(Announced, TwinsAreBothShownAndTheDeathOfOneIsNotHidden) {
+  announce_as("a", sink_status("waiting"));
+  announce_as("b", R"({"connectors":[]})");
+  announce_as("a", sink_status("waiting"));
+  announce_as("b", R"({"connectors":[]})");
+  EXPECT_THAT(alerts(), ElementsAre("connector archive", "twin_workers connect/one"));
+  now_ms += worker_silent_after_ms + 1;
+  announce_as("b", R"({"connectors":[]})");
+  EXPECT_THAT(alerts(), ElementsAre("worker connect/one"));
+  announce("connect/renamed", sink_status("running"));
+  EXPECT_THAT(alerts(), IsEmpty());
+}
+
+TEST_F(Announced, AConnectorNeedsItsConnectionOnOneServer) {
+  announce("connect/one", R"({"connectors":[{"name":"archive","kind":"sink","state":"stopped",)"
+                          R"("reason":"this server has no connection building"}]})");
+  EXPECT_THAT(alerts(), ElementsAre("connector archive"));
+  announce("connect/two", sink_status("running"));
+  EXPECT_THAT(alerts(), IsEmpty());
 }
 
 TEST_F(Announced, ATrialIsShownWhileItIsFreshAndRaisesNothing) {

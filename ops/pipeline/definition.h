@@ -1,0 +1,55 @@
+#pragma once
+// What `edgelog apply` gives the workers: one signed record of edgelog.pipeline (docs/internals/formats.md,
+// "Pipeline"). Pure.
+#include <cstdint>
+#include <map>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "common/base/result.h"
+#include "common/enrol/pki.h"
+
+namespace edgelog::pipeline {
+
+inline constexpr const char *topic = "edgelog.pipeline", *record_key = "definition";
+inline constexpr std::size_t record_bytes_max = 900'000;  // It fits a broker's default limit.
+inline constexpr const char *connect_file = "connect.toml", *logins_file = "logins.toml";
+inline constexpr std::string_view queries_prefix = "queries/";
+
+using Files = std::map<std::string, std::string>;        // by their paths in the folder
+using Retentions = std::map<std::string, std::int64_t>;  // in milliseconds, by topic; 0 is unlimited
+
+struct Definition {
+  std::int64_t serial = 0;  // A worker takes only a greater one than it has.
+  std::string author = {};
+  Files files = {};
+  Retentions lake = {};
+  // Of topics that earlier versions had in the lake. A server's own retention might be shorter, and delete rows.
+  Retentions former_lake = {};
+
+  // Equal for definitions that differ only in serial and author.
+  std::string digest() const;
+  // Empty if there is no such file.
+  std::string file(const std::string& path) const;
+  // The files below queries_prefix, by their names.
+  Files query_files() const;
+};
+
+// Whether a definition may have this path. No such path leaves the folder into which a worker unpacks it.
+bool is_definition_path(std::string_view path);
+
+// One line of JSON.
+std::string encode(const Definition& definition);
+// Checks the digest, but no signature.
+std::optional<Definition> decode_record(std::string_view signed_text);
+// Nothing unless this key has signed it.
+std::optional<Definition> verified_record(const enrol::Key& authority, std::string_view signed_text);
+
+// The public key in a CA's certificate.
+Result<enrol::Key> read_authority(const std::string& path);
+// Where a worker keeps its last good record.
+std::string stored_record_path(const std::string& data);
+
+}  // namespace edgelog::pipeline

@@ -1,0 +1,147 @@
+#include "streams/trial/chain.h"
+
+#include <fmt/format.h>
+#include <fmt/ranges.h>
+
+#include <algorithm>
+#include <cstdlib>
+#include <filesystem>
+#include <list>
+
+#include "common/config/settings.h"
+#include "common/json/writer.h"
+#include "streams/runtime/catalog.h"
+#include "streams/trial/expectation.h"
+#include "streams/trial/trial.h"
+
+namespace edgelog::streams {
+namespace {
+
+const std::atomic<bool> chain_stop{false};
+constexpr std::size_t chain_records_max = 1'000'000;  // They are all in memory.
+
+using Topics = std::map<std::string, std::vector<LineRecord>>;
+
+std::string chain_directory() { return std::filesystem::temp_directory_path(); }
+
+Result<std::list<Query>> checked_queries(const std::string& directory) {
+  std::error_code ignored;
+  const auto files = std::filesystem::exists(directory, ignored) ? query_files(directory) : std::vector<std::string>();
+  TRY(files);
+  Links links;
+  std::list<Query> queries;
+  std::vector<std::string> errors;
+  for (Result<Query>& query : read_queries(*files, {}, links)) {
+    if (!query)
+      errors.push_back(query.error().what);
+    else if (const auto select = open_select(queries.emplace_back(std::move(*query)), "", chain_stop); !select)
+      errors.push_back(select.error().what);
+  }
+  if (errors.empty()) return queries;
+  return Error{Code::invalid, fmt::format("{}", fmt::join(errors, "\n"))};
+}
+
+// The tables come first, since a join uses their current rows.
+std::vector<std::string> inputs_of(const Query& query) {
+  std::vector<std::string> topics;
+  const auto add = [&](const std::string& topic) {
+    if (!topic.empty() && std::ranges::count(topics, topic) == 0) topics.push_back(topic);
+  };
+  for (const TableSpec& table : query.tables) add(table.topic);
+  for (const std::string& topic : query.topics()) add(topic);
+  return topics;
+}
+
+Status run_link(const Query& query, Topics& topics) {
+  const auto select = open_select(query, chain_directory(), chain_stop);
+  TRY(select);
+  std::vector<LineRecord>& results = topics[query.to];
+  Trial trial(query, **select, chain_directory(), [&](const Output& result) -> Status {
+    if (results.size() == chain_records_max) return Error{Code::full, query.path + ": more than 1,000,000 results"};
+    results.push_back({.topic = query.to,
+                       .offset = std::ssize(results),
+                       .timestamp = result.time,
+                       .key = result.key,
+                       .value = result.value,
+                       .task = query.name,
+                       .row = result.row == 0 ? "" : std::to_string(result.row),
+                       .wrapped = true});
+    return Ok{};
+  });
+  for (const std::string& topic : inputs_of(query))
+    for (std::size_t i = 0, count = topics[topic].size(); i < count; ++i) TRY(trial.take(LineRecord(topics[topic][i])));
+  TRY(trial.finish());
+  for (const std::string& letter : trial.dead_letters())
+    fmt::print("{{\"topic\":\"{}\",\"row\":{}}}\n", dead_letter_topic, letter);
+  return Ok{};
+}
+
+// Queries that feed each other in a circle run once each, in the order of their names.
+Status run_chain(std::list<Query> waiting, Topics& topics) {
+  const auto is_ready = [&](const Query& query) {
+    const std::vector<std::string> inputs = inputs_of(query);
+    return std::ranges::none_of(waiting, [&](const Query& other) { return std::ranges::count(inputs, other.to) > 0; });
+  };
+  while (!waiting.empty()) {
+    const auto ready = std::ranges::find_if(waiting, is_ready), next = ready == waiting.end() ? waiting.begin() : ready;
+    TRY(run_link(*next, topics));
+    waiting.erase(next);
+  }
+  return Ok{};
+}
+
+Result<Topics> read_topics() {
+  Topics topics;
+  std::size_t count = 0;
+  JsonLines lines;
+  TRY(lines.open());
+  TRY(lines.read("-", [&](const LineRecord& record) -> Status {
+    if (++count > chain_records_max) return Error{Code::full, "expected at most 1,000,000 records"};
+    topics[record.topic].push_back(record);
+    return Ok{};
+  }));
+  return topics;
+}
+
+Output output_of(const LineRecord& record) { return {record.key, record.value.value_or("{}"), record.timestamp}; }
+
+Result<bool> meets_expectations(const std::string& directory, Topics& topics) {
+  bool meets = true;
+  std::error_code error;
+  for (std::filesystem::directory_iterator entry(directory, error), end; !error && entry != end;
+       entry.increment(error)) {
+    if (entry->path().extension() != ".jsonl") continue;
+    Expectation expectation;
+    TRY(expectation.read(entry->path()));
+    for (const LineRecord& record : topics[entry->path().stem()]) TRY(expectation.check(output_of(record)));
+    if (expectation.is_met()) continue;
+    fmt::print(stderr, "{}:\n", entry->path().string());
+    meets = expectation.report() && meets;
+  }
+  if (error) return Error{Code::io, fmt::format("read {}: {}", directory, error.message())};
+  return meets;
+}
+
+Result<bool> chain(int argc, const char* const* argv) {
+  if (argc < 2 || argc > 3) return Error{Code::invalid, "expected: edgelog-streams chain QUERIES [EXPECTED]"};
+  auto queries = checked_queries(argv[1]);
+  TRY(queries);
+  auto topics = read_topics();
+  TRY(topics);
+  TRY(run_chain(std::move(*queries), *topics));
+  for (const auto& [topic, records] : *topics)
+    for (const LineRecord& record : records)
+      fmt::print("{{\"topic\":{},\"row\":{}}}\n", json::quoted(topic), flat_json(output_of(record)));
+  return argc == 3 ? meets_expectations(argv[2], *topics) : true;
+}
+
+}  // namespace
+
+int chain_command(int argc, const char* const* argv) {
+  const auto meets = chain(argc, argv);
+  if (meets) return *meets ? EXIT_SUCCESS : EXIT_FAILURE;
+  fmt::print(stderr, "{}\n", meets.error().what);
+  return config::exit_bad_config;
+}
+
+}  // namespace edgelog::streams

@@ -1,0 +1,11 @@
+#pragma once
+// `edgelog-streams chain QUERIES [EXPECTED]`, which `edgelog test`, `plan` and `apply` run. It checks a directory of
+// queries, and runs them over the records of standard input, each after those whose results it reads. It prints every
+// record and result as {"topic":...,"row":...}, and compares those of each TOPIC.jsonl in the directory EXPECTED.
+
+namespace edgelog::streams {
+
+// `argv[0]` is "chain". Exit codes: 0; 1 if the rows differ; 2 for a wrong file.
+int chain_command(int argc, const char* const* argv);
+
+}  // namespace edgelog::streams
