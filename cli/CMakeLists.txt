@@ -4,6 +4,7 @@ edgelog_library(cli/lake DEPENDS ops_adapters common_csv lake_rescue lake_settin
 edgelog_library(cli/import/file HOT DEPENDS ops_adapters common_config common_csv common_meter)
 edgelog_library(cli/import DEPENDS cli_import_file cli_lake common_meter)
 edgelog_library(cli/migrate DEPENDS cli_import)
-edgelog_library(cli/commands DEPENDS cli_migrate cli_import cli_lake cli_fleet ops_adapters cli_backup)
+edgelog_library(cli/pipeline DEPENDS cli_fleet ops_pipeline streams_query edge-agent_adapters)
+edgelog_library(cli/commands DEPENDS cli_pipeline cli_migrate cli_import cli_lake cli_fleet ops_adapters cli_backup)
 target_compile_definitions(cli_commands PRIVATE EDGELOG_VERSION="${PROJECT_VERSION}")
 edgelog_program(edgelog cli/main.cc DEPENDS cli_commands console watch)

@@ -6,6 +6,7 @@
 #include "cli/commands/device.h"
 #include "cli/commands/flow.h"
 #include "cli/commands/import.h"
+#include "cli/commands/pipeline.h"
 #include "cli/commands/query.h"
 #include "cli/commands/send.h"
 #include "cli/commands/worker.h"
@@ -179,7 +180,7 @@ std::vector<Command> user_commands() {
      {{"role", role_names, "required; several are separated by commas"},
       {"topics", "TOPIC,...", "names, PREFIX* or *; for streams the inputs; for a gateway, default *"},
       {"sites", "SITE,...", "for a viewer or caretaker: names of sites or agents, patterns with *, or LABEL=VALUE"},
-      {"outputs", "TOPIC,...", "where streams writes its results"},
+      {"outputs", "TOPIC,...", "where streams or a service writes its results"},
       {"groups", "GROUP,...", "default: those that the role's program uses; for a reader, USER*"},
       {"transactional-ids", "ID,...", "for a writer that uses transactions"}, password_flag,
       {"no-password", "", "it logs in with a certificate, whose subject is USER"},
@@ -299,9 +300,10 @@ std::vector<Flag> Command::all_flags() const {
 const std::vector<Command>& commands() {
   static const std::vector<Command> table = [] {
     std::vector<Command> all;
-    for (const auto& family : {fleet_commands(), alert_commands(), device_commands(), send_commands(), log_commands(),
-                               flow_commands(), worker_commands(), lake_commands(), query_commands(), import_commands(),
-                               broker_commands(), user_commands(), quota_commands(), backup_commands()})
+    for (const auto& family :
+         {fleet_commands(), alert_commands(), device_commands(), send_commands(), log_commands(), pipeline_commands(),
+          flow_commands(), worker_commands(), lake_commands(), query_commands(), import_commands(), broker_commands(),
+          user_commands(), quota_commands(), backup_commands()})
       all.insert(all.end(), family.begin(), family.end());
     const std::vector<Command> manage = manage_commands();
     all.insert(std::ranges::find(all, "losses", &Command::name), manage.begin(), manage.end());

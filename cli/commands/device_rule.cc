@@ -5,6 +5,7 @@
 
 #include "cli/commands/call.h"
 #include "cli/commands/device.h"
+#include "cli/commands/pipeline.h"
 #include "cli/fleet/signer.h"
 #include "common/config/quantity.h"
 #include "common/fleet/alarm_kinds.h"
@@ -257,6 +258,14 @@ Status write_rules(Call& call, const RuleChanges& changes) {
 }
 
 }  // namespace
+
+Result<std::vector<DeviceRule>> rules_of_flags(const std::string& devices,
+                                               const std::multimap<std::string, std::string>& flags) {
+  Call call;
+  call.words = {devices};
+  call.flags = flags;
+  return rules_of_call(call);
+}
 
 Status set_device_rule(Call& call) {
   if (call.has("remove")) return remove_rules(call);

@@ -3,6 +3,7 @@
 
 #include "cli/commands/call.h"
 #include "cli/commands/commands.h"
+#include "cli/commands/pipeline.h"
 #include "cli/commands/recovery.h"
 #include "cli/commands/site_change.h"
 #include "cli/commands/site_flags.h"
@@ -128,6 +129,15 @@ Status fleet_apply(Call& call) {
 }
 
 }  // namespace
+
+Status set_site_labels(Call& call, const std::vector<PlannedSite>& sites) {
+  TRY(call.cluster().refresh());
+  SiteLog log(call.cluster());
+  TRY(log.read_on());
+  TRY(log.refresh_online());
+  TRY(write_labels(call.cluster(), log, sites));
+  return explain_labels(call, log.snapshot(), sites);
+}
 
 // clang-format off
 std::vector<Command> manage_commands() {

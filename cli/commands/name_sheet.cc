@@ -56,11 +56,11 @@ Result<NameColumns> find_name_columns(const csv::TableFile& table) {
 
 Status take_name_row(const csv::TableFile& table, const NameColumns& columns, NameSheet& sheet) {
   const auto cell = [&](SheetColumn column) { return column ? without_formula_guards(table.cells()[*column]) : ""; };
-  const NameSheetRow row{table.place(), {cell(columns.name), cell(columns.room)}};
+  const NameSheetRow row{table.place(), {cell(columns.name), cell(columns.room)}, cell(columns.site)};
   if (row.given.name.empty() && row.given.room.empty()) return Ok{};
   TRY(check_name_text(row.given.name, row.place + ": given_name"));
   TRY(check_name_text(row.given.room, row.place + ": given_room"));
-  const std::string site = cell(columns.site), device = cell(columns.device);
+  const std::string site = row.site, device = cell(columns.device);
   if (site.empty() || device.empty()) return Error{Code::invalid, row.place + ": expected a site and a device"};
   if (sheet.size() == DeviceNames::names_max)
     return Error{Code::invalid, fmt::format("{}: expected at most {} devices", row.place, DeviceNames::names_max)};

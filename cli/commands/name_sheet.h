@@ -11,6 +11,7 @@ namespace edgelog::ops::cli {
 struct NameSheetRow {
   std::string place;  // FILE:LINE
   DeviceName given;   // An empty cell changes nothing.
+  std::string site = {};
 };
 
 // By SITE/DEVICE. It leaves out the rows that have neither a name nor a room. `encoding` may be empty.

@@ -33,7 +33,7 @@ constexpr RecordedCommand recorded_commands[] = {
     {"agent move", "change-site", RecordedWords::site},    {"send", "send-command", RecordedWords::keys},
     {"fleet upgrade", "upgrade", RecordedWords::left_out}, {"import", "import", RecordedWords::left_out},
     {"migrate", "migrate", RecordedWords::left_out},       {"agent replace-ca", "replace-ca", RecordedWords::left_out},
-    {"group seek", "seek", RecordedWords::group}};
+    {"group seek", "seek", RecordedWords::group},          {"apply", "order", RecordedWords::left_out}};
 
 const RecordedCommand* find_recorded(const Command& command) {
   const auto found = std::ranges::find(recorded_commands, command.name, &RecordedCommand::name);

@@ -10,8 +10,10 @@
 #include "cli/commands/recovery.h"
 #include "cli/fleet/signer.h"
 #include "cli/fleet/site_log.h"
+#include "cli/pipeline/apply.h"
 #include "common/enrol/form.h"
 #include "common/enrol/signed.h"
+#include "common/enrol/workers_ca.h"
 #include "common/io/descriptor.h"
 #include "common/io/files.h"
 #include "ops/kafka/table_writer.h"
@@ -143,6 +145,15 @@ Result<std::int64_t> sign_orders_again(Cluster& cluster, const Signer& signer, c
   return std::ssize(documents);
 }
 
+// The workers keep what they run, but a new server would refuse the former signature.
+Status sign_pipeline_again(Cluster& cluster, const backup::Path& root, const Signer& signer,
+                           const std::string& former_pem) {
+  TRY(enrol::refresh_workers_ca(root / "var/lib/edgelog-enrol"));
+  const auto applied = applying::read_applied({cluster, root.string(), enrol::Key::from_public_pem(former_pem)});
+  TRY(applied);
+  return applied->newest ? applying::write_definition(cluster, signer, *applied->newest) : Ok{};
+}
+
 Status switch_to_new_ca(Call& call, const backup::Path& root, const Signer& signer) {
   const auto switched = ca_step(signer, "switch");
   TRY(switched);
@@ -150,6 +161,9 @@ Status switch_to_new_ca(Call& call, const backup::Path& root, const Signer& sign
   if (!orders)
     return Error{Code::io, "the CA is replaced, but the orders are not signed again; repeat this command: " +
                                orders.error().what};
+  if (const Status done = sign_pipeline_again(call.cluster(), root, signer, switched->text("former")); !done)
+    return Error{Code::io,
+                 "the CA is replaced, but the pipeline is not signed again; repeat this command: " + done.error().what};
   std::vector<std::string> lines{
       fmt::format("This server has a new CA, and has signed {} again.", plural(*orders, "order")),
       advice_on_backup(call, root), "To see who has moved: sudo edgelog agent enrolled"};

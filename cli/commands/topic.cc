@@ -6,6 +6,7 @@
 #include "cli/commands/commands.h"
 #include "cli/commands/deleted.h"
 #include "cli/commands/more_partitions.h"
+#include "cli/commands/pipeline.h"
 #include "cli/import/undo_rights.h"
 #include "cli/lake/kept_topics.h"
 #include "common/config/quantity.h"
@@ -159,6 +160,10 @@ Status keep_what_has_expired(const Cluster& like, const std::string& name, const
 std::string next_sentences(const std::string& text) { return text.empty() ? text : ". " + text; }
 
 }  // namespace
+
+std::string expiring_events_text(Cluster& cluster, const std::string& topic, std::int64_t retention_ms) {
+  return expiring_text(cluster, topic, std::to_string(retention_ms));
+}
 
 Status topic_list(Call& call) {
   if (call.has("deleted")) return topic_list_deleted(call);

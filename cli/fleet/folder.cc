@@ -113,9 +113,9 @@ class BundleFolder {
 
 }  // namespace
 
-Result<std::vector<PlannedSite>> read_fleet_folder(const std::string& folder) {
+Result<std::vector<PlannedSite>> read_fleet_folder(const std::string& folder, const std::string& table) {
   const std::filesystem::path root(folder);
-  auto rows = read_site_table(root / "sites.csv");
+  auto rows = read_site_table(table.empty() ? (root / "sites.csv").string() : table);
   TRY(rows);
   std::vector<PlannedSite> sites;
   std::map<std::string, BundleFolder> bundles;

@@ -18,8 +18,8 @@ struct PlannedSite {
   agent::RetiredSetting retired = {};  // in the bundle
 };
 
-// Code::invalid names file, line and cause.
-Result<std::vector<PlannedSite>> read_fleet_folder(const std::string& folder);
+// `table` is a file instead of its sites.csv. Code::invalid names file, line and cause.
+Result<std::vector<PlannedSite>> read_fleet_folder(const std::string& folder, const std::string& table = "");
 
 // For `edgelog agent try`: a bundle that holds just this mapping, which is a file or ships. `name` is set to what the
 // site must look for in it.

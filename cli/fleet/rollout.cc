@@ -29,7 +29,7 @@ class Rollout {
     TRY(sender_.signer.sign({}));  // a missing sudo shows before anything is written
     TRY(log_.read_on());
     TRY(log_.refresh_online());
-    if (!options_.dry_run) TRY(write_labels(sites));
+    if (!options_.dry_run) TRY(change_labels(sites));
     if (options_.explain_labels) TRY(options_.explain_labels(log_.snapshot()));
     sort_out(sites);
     TRY(options_.dry_run ? check_at_sites() : run_waves());
@@ -54,14 +54,10 @@ class Rollout {
     return Error{Code::invalid, "--label: no site in sites.csv has that; nothing was sent"};
   }
 
-  Status write_labels(const std::vector<PlannedSite>& sites) {
-    Writer writer(sender_.cluster, std::string(fleet::sites_topic));
-    for (const PlannedSite& site : sites)
-      if (log_.site(site.row.agent).labels != site.row.labels)
-        TRY(writer.add(PartitionIndex{0}, as_bytes(fleet::key_of(fleet::Kind::labels, site.row.agent)),
-                       as_bytes(fleet::encode_labels(site.row.labels))));
-    TRY(writer.flush());
-    if (writer.stored().events > 0) tally_.say("labels: changed for " + plural(writer.stored().events, "site"));
+  Status change_labels(const std::vector<PlannedSite>& sites) {
+    const auto changed = write_labels(sender_.cluster, log_, sites);
+    TRY(changed);
+    if (*changed > 0) tally_.say("labels: changed for " + plural(*changed, "site"));
     return Ok{};
   }
 
@@ -222,6 +218,16 @@ class Rollout {
 };
 
 }  // namespace
+
+Result<std::int64_t> write_labels(Cluster& cluster, const SiteLog& log, const std::vector<PlannedSite>& sites) {
+  Writer writer(cluster, std::string(fleet::sites_topic));
+  for (const PlannedSite& site : sites)
+    if (log.site(site.row.agent).labels != site.row.labels)
+      TRY(writer.add(PartitionIndex{0}, as_bytes(fleet::key_of(fleet::Kind::labels, site.row.agent)),
+                     as_bytes(fleet::encode_labels(site.row.labels))));
+  TRY(writer.flush());
+  return writer.stored().events;
+}
 
 Result<int> roll_out(const std::vector<PlannedSite>& sites, const RolloutOptions& options, const OrderSender& sender,
                      const Asker& asker) {

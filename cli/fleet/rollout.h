@@ -19,6 +19,9 @@ struct RolloutOptions {
   std::function<Status(const Snapshot&)> explain_labels = {};
 };
 
+// Writes the labels that differ from the log's, and returns the number of their sites.
+Result<std::int64_t> write_labels(Cluster& cluster, const SiteLog& log, const std::vector<PlannedSite>& sites);
+
 // Prints as it goes, and returns the exit code.
 Result<int> roll_out(const std::vector<PlannedSite>& sites, const RolloutOptions& options, const OrderSender& sender,
                      const Asker& asker);

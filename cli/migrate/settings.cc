@@ -39,6 +39,7 @@ constexpr std::array setting_kinds{
     SettingKind{"edgelog.sites", "order/", "bundle order"},
     SettingKind{"edgelog.sites", "forgotten/", "forgotten agent"},
     SettingKind{workers_topic, "group/", "group declaration"},
+    SettingKind{"edgelog.pipeline", "definition", "pipeline"},
 };
 
 using Settings = SettingsCopy::Settings;

@@ -6,6 +6,8 @@
 #include <filesystem>
 
 #include "common/enrol/client.h"
+#include "common/enrol/workers_ca.h"
+#include "common/io/child.h"
 #include "common/io/files.h"
 #include "common/io/loop.h"
 #include "common/text/strings.h"
@@ -137,6 +139,22 @@ Result<Form> fetch_shared_files(const Invitation& invitation, const std::string&
   }
 }
 
+Status follow_ca(const Arguments& arguments) {
+  const auto invitation = Invitation::from_code(arguments.words[0], Guest::server);
+  TRY(invitation);
+  const auto before = arguments.open_home();
+  TRY(before);
+  if ((*before)->authority().key().fingerprint() != invitation->service.ca_fingerprint) {
+    const auto answer = fetch_shared_files(*invitation, arguments.text("dir"));
+    TRY(answer);
+    TRY(put_in_force(**before, answer->text("ca.key")));
+  }
+  const auto home = reopen_and_publish(arguments);
+  TRY(home);
+  fmt::print("{} has the new CA, and refuses the old one.\n", (*home)->address());
+  return Ok{};
+}
+
 Status renew_password(const ServerFolder& home, const std::string& user) {
   const auto before = io::read_file(home.path("passwd"));
   TRY(before);
@@ -169,20 +187,18 @@ Status ca_step_command(const Arguments& arguments) {
   return Ok{};
 }
 
+// The child gives up root for the owner of the folder, and only root may write the workers' copy of the CA.
 Status follow_ca_command(const Arguments& arguments) {
-  const auto invitation = Invitation::from_code(arguments.words[0], Guest::server);
-  TRY(invitation);
-  const auto before = arguments.open_home();
-  TRY(before);
-  if ((*before)->authority().key().fingerprint() != invitation->service.ca_fingerprint) {
-    const auto answer = fetch_shared_files(*invitation, arguments.text("dir"));
-    TRY(answer);
-    TRY(put_in_force(**before, answer->text("ca.key")));
-  }
-  const auto home = reopen_and_publish(arguments);
-  TRY(home);
-  fmt::print("{} has the new CA, and refuses the old one.\n", (*home)->address());
-  return Ok{};
+  constexpr int exit_refused = 2;
+  const int code = io::in_child_process([&] {
+    const Status followed = follow_ca(arguments);
+    if (followed) return std::fflush(stdout) == 0 ? 0 : 1;
+    fmt::print(stderr, "edgelog-enrol: {}\n", followed.error().what);
+    return followed.error().code == Code::invalid ? exit_refused : 1;
+  });
+  if (code != 0)
+    return Error{code == exit_refused ? Code::invalid : Code::io, "correct that, and run this command again"};
+  return refresh_workers_ca(arguments.text("dir"));
 }
 
 Status renew_passwords_command(const Arguments& arguments) {

@@ -1,24 +1,28 @@
 #!/usr/bin/python3
-"""Adds fields to the results of a query, exactly once. To adapt it, change the three names and more_fields().
+"""Adds fields to events or to the results of a query, exactly once. To adapt it, change the three names and more_fields().
 
-service.py 127.0.0.1:9092
+service.py 127.0.0.1:9092                                        beside ./run up
+service.py log.example.org:9093 kafka-ca.pem comfort.password    with a login; see docs/use/services.md
 """
 
 import contextlib
 import json
 import math
 import sys
+from pathlib import Path
 from typing import Any
 
 from confluent_kafka import Consumer, KafkaError, KafkaException, Message, Producer
 
-GROUP, INPUT, OUTPUT = 'comfort', 'room-climate', 'comfort'
+GROUP, INPUT, OUTPUT = 'comfort', 'room-climate', 'comfort'  # GROUP is also the login and the transactional id.
 
 
 def more_fields(result: dict[str, Any]) -> dict[str, Any]:
     """The dew point, by the Magnus formula. Mould grows on a wall that is hardly warmer than that."""
     celsius, humidity = result.get('temperature_c'), result.get('humidity_percent')
-    if celsius is None or humidity is None or not (-45 <= celsius <= 60 and 0 < humidity <= 100):
+    if not (isinstance(celsius, int | float) and isinstance(humidity, int | float)):
+        return {}
+    if not (-45 <= celsius <= 60 and 0 < humidity <= 100):
         return {}
     gamma = math.log(humidity / 100) + 17.62 * celsius / (243.12 + celsius)
     dew_point = 243.12 * gamma / (17.62 - gamma)
@@ -26,17 +30,40 @@ def more_fields(result: dict[str, Any]) -> dict[str, Any]:
 
 
 # By these headers and the order of the fields, a sink knows a result's time, and which row a correction replaces.
-KEPT_HEADERS = {f'edgelog.{name}' for name in ('query', 'writer', 'row', 'replaces', 'relay', 'early', 'time', 'clock', 'taken')}
+KEPT_HEADERS = {
+    f'edgelog.{name}' for name in ('query', 'writer', 'row', 'replaces', 'correction', 'relay', 'early', 'time', 'clock', 'taken')
+}
+
+
+def converted(value: bytes | None) -> str | bytes | None:
+    """A retraction, and whatever is no JSON object, passes unchanged."""
+    try:
+        result = json.loads(value or b'')
+    except ValueError:
+        return value
+    if not isinstance(result, dict) or result.get('retracted'):
+        return value
+    return json.dumps(result | more_fields(result), separators=(',', ':'))
 
 
 def forward(record: Message, producer: Producer) -> None:
-    result = json.loads(record.value())
-    if not result.get('retracted'):
-        result |= more_fields(result)
-    headers = [(name, value) for name, value in record.headers() or [] if name in KEPT_HEADERS]
-    producer.produce(
-        OUTPUT, json.dumps(result, separators=(',', ':')), record.key(), headers=headers, timestamp=record.timestamp()[1]
-    )
+    headers = dict(record.headers() or [])
+    if 'edgelog.fence' not in headers:  # That marks a record of the transport, which is no event.
+        kept = [(name, value) for name, value in headers.items() if name in KEPT_HEADERS]
+        producer.produce(OUTPUT, converted(record.value()), record.key(), headers=kept, timestamp=record.timestamp()[1])
+
+
+def connection(brokers: str, ca_file: str = '', password_file: str = '') -> dict[str, Any]:
+    settings = {'bootstrap.servers': brokers, 'topic.metadata.refresh.interval.ms': 5_000}
+    if not ca_file:
+        return settings
+    return settings | {
+        'security.protocol': 'SASL_SSL',
+        'ssl.ca.location': ca_file,
+        'sasl.mechanism': 'SCRAM-SHA-512',
+        'sasl.username': GROUP,
+        'sasl.password': Path(password_file).read_text(encoding='utf-8-sig').strip(),
+    }
 
 
 def serve(consumer: Consumer, producer: Producer) -> None:
@@ -62,9 +89,9 @@ def serve(consumer: Consumer, producer: Producer) -> None:
 
 
 if __name__ == '__main__':
-    if len(sys.argv) != 2 or sys.argv[1].startswith('-'):
+    if len(sys.argv) not in (2, 4) or sys.argv[1].startswith('-'):
         sys.exit(__doc__)
-    settings = {'bootstrap.servers': sys.argv[1], 'topic.metadata.refresh.interval.ms': 5_000}
+    settings = connection(*sys.argv[1:])
     reader = Consumer(
         {
             **settings,

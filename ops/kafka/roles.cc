@@ -100,9 +100,11 @@ class Granting {
   void registry();
   void reader();
   void writer();
+  void service();
   void viewer();
   void caretaker();
   void auditor();
+  void planner();
   void admin();
 
   const std::string user_;
@@ -225,6 +227,13 @@ void Granting::writer() {
   allow({write}, Resource::transactional_id, given("transactional-ids"));
 }
 
+// It reads some topics and writes others in transactions, as examples/pipeline/service.py does.
+void Granting::service() {
+  reader();
+  allow({write, create, describe_configs}, Resource::topic, required("outputs"));
+  allow({write}, Resource::transactional_id, given("transactional-ids", {user_}));
+}
+
 void Granting::viewer() {
   const auto add_to_scope = [this](std::string_view prefix, const std::string& word) {
     rights_.insert({Resource::transactional_id, std::string(prefix) + word, false, describe});
@@ -244,6 +253,15 @@ void Granting::caretaker() {
 
 void Granting::auditor() { allow({read, describe_configs}, Resource::topic, {audit::topic}); }
 
+// For `edgelog plan`. It sees settings, rules and names, but no event.
+void Granting::planner() {
+  allow({describe, describe_configs}, Resource::topic, {"*"});
+  allow({read}, Resource::topic,
+        {"edgelog.pipeline", "edgelog.connect.lakes", workers_topic, devices_topic, watch_topic, alerts_topic,
+         std::string(fleet::sites_topic), std::string(uplink::fleet_topic)});
+  allow_on_cluster(describe);
+}
+
 void Granting::admin() {
   for (const Resource resource : {Resource::topic, Resource::group, Resource::transactional_id})
     allow({all}, resource, {"*"});
@@ -252,11 +270,12 @@ void Granting::admin() {
 
 Status Granting::add_role(const std::string& role) {
   const std::map<std::string, void (Granting::*)()> roles{
-      {"gateway", &Granting::gateway}, {"sink", &Granting::sink},          {"source", &Granting::source},
-      {"streams", &Granting::streams}, {"console", &Granting::console},    {"reader", &Granting::reader},
-      {"writer", &Granting::writer},   {"admin", &Granting::admin},        {"watch", &Granting::watch},
-      {"lake", &Granting::lake},       {"registry", &Granting::registry},  {"viewer", &Granting::viewer},
-      {"auditor", &Granting::auditor}, {"caretaker", &Granting::caretaker}};
+      {"gateway", &Granting::gateway}, {"sink", &Granting::sink},           {"source", &Granting::source},
+      {"streams", &Granting::streams}, {"console", &Granting::console},     {"reader", &Granting::reader},
+      {"writer", &Granting::writer},   {"admin", &Granting::admin},         {"watch", &Granting::watch},
+      {"lake", &Granting::lake},       {"registry", &Granting::registry},   {"viewer", &Granting::viewer},
+      {"auditor", &Granting::auditor}, {"caretaker", &Granting::caretaker}, {"planner", &Granting::planner},
+      {"service", &Granting::service}};
   if (!roles.contains(role))
     return Error{Code::invalid, fmt::format("--role: expected {}, got \"{}\"", role_names, role)};
   (this->*roles.at(role))();

@@ -44,7 +44,8 @@ std::string resource_text(Resource resource);
 std::string operation_text(Operation operation);
 
 inline constexpr std::string_view role_names =
-    "gateway|sink|source|lake|streams|console|watch|registry|reader|writer|viewer|caretaker|auditor|admin";
+    "gateway|sink|source|lake|streams|console|watch|registry|reader|writer|service|viewer|caretaker|auditor|planner|"
+    "admin";
 
 // The lists hold names, "PREFIX*" or "*". An empty one means the role's default.
 struct Grant {

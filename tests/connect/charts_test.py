@@ -147,40 +147,42 @@ class Dashboard(harness.TestCase):
 class Service(harness.TestCase):
     def test_the_manuals_login_lets_it_write_a_new_topic_once_through_a_kill(self):
         log = self.enterContext(SecuredBroker(self.bin, self.folder, base_port.choose(None, [0, 10, 20, 30, 50, 200]), 1))
-        password = log.password_file('converter')
+        password = log.password_file('comfort')
         page = (harness.ROOT / 'docs/use/services.md').read_text()
-        for command in re.findall(r'^sudo edgelog (user add converter .*)$', page, re.M):
-            log.edgelog(*shlex.split(command.replace('converter.password', str(password))))
+        for command in re.findall(r'^sudo edgelog (user add comfort .*)$', page, re.M):
+            log.edgelog(*shlex.split(command.replace('comfort.password', str(password))))
         admin = {'bootstrap.servers': log.brokers, **log.login('admin')}
         producer, at_ms = Producer(admin), int(time.time() * 1000) - 5000
 
         def send(*values):
             for value in values:
                 producer.produce(
-                    'climate',
+                    'room-climate',
                     value,
                     'ams/attic',
                     timestamp=at_ms,
-                    headers={'edgelog.clock': 'ok', 'edgelog.time': '7', 'other': 'x'},
+                    headers={'edgelog.clock': 'ok', 'edgelog.time': '7', 'edgelog.replaces': '1', 'other': 'x'},
                 )
             self.assertEqual(producer.flush(60), 0)
 
-        send('{"temperature_c":20}', '{"temperature_c":"unavailable"}', 'no JSON', None, '[]', b'\xff', '{"temperature_c":NaN}')
+        unchanged = [b'{"temperature_c":"unavailable"}', b'no JSON', None, b'[]', b'\xff', b'{"retracted":true}']
+        send('{"temperature_c":20,"humidity_percent":100}', *unchanged)
         service = self.start(
-            'service', sys.executable, harness.ROOT / 'examples/fahrenheit.py', log.brokers, log.authority.file, password
+            'service', sys.executable, harness.ROOT / 'examples/pipeline/service.py', log.brokers, log.authority.file, password
         )
-        harness.wait_until(lambda: 'fahrenheit' in log.edgelog('topic', 'list'), 'the new topic', 120, [service])
+        harness.wait_until(lambda: 'comfort' in log.edgelog('topic', 'list'), 'the new topic', 120, [service])
         consumer = Consumer({**admin, 'group.id': 'test', 'auto.offset.reset': 'earliest'})
         self.addCleanup(consumer.close)
-        consumer.subscribe(['fahrenheit'])
+        consumer.subscribe(['comfort'])
         first = harness.until(lambda: consumer.poll(1), service.log.read_text)
         self.assertEqual(
-            (first.key(), json.loads(first.value()), first.timestamp()[1], first.headers()),
-            (b'ams/attic', {'temperature_f': 68}, at_ms, [('edgelog.clock', b'ok'), ('edgelog.time', b'7')]),
+            (first.key(), json.loads(first.value())['dew_point_c'], first.timestamp()[1], first.headers()),
+            (b'ams/attic', 20, at_ms, [('edgelog.clock', b'ok'), ('edgelog.time', b'7'), ('edgelog.replaces', b'1')]),
         )
+        self.assertEqual([record.value() for record in consumer.consume(len(unchanged), 120)], unchanged)
         service.kill()
         send('{"temperature_c":100}')
         service.start()
         second = harness.until(lambda: consumer.poll(1), service.log.read_text)
-        self.assertEqual(json.loads(second.value()), {'temperature_f': 212})
-        self.assertIn('lacks the right', log.edgelog('produce', 'climate', user='converter', lines='1\n', code=1))
+        self.assertEqual(json.loads(second.value()), {'temperature_c': 100})
+        self.assertIn('lacks the right', log.edgelog('produce', 'room-climate', user='comfort', lines='1\n', code=1))

@@ -1,0 +1,225 @@
+#include "cli/commands/pipeline.h"
+
+#include <fmt/format.h>
+
+#include <cstdlib>
+
+#include "cli/commands/consent.h"
+#include "cli/commands/name_sheet.h"
+#include "cli/commands/site_flags.h"
+#include "cli/pipeline/apply.h"
+#include "cli/pipeline/pull.h"
+#include "cli/pipeline/test.h"
+#include "common/enrol/workers_ca.h"
+#include "common/io/files.h"
+#include "common/io/loop.h"
+#include "common/worker/pause.h"
+
+namespace edgelog::ops::cli {
+namespace {
+
+constexpr int exit_drift = 3;
+
+Status run_nested(const Call& outer, std::vector<std::string> words, const applying::Flags& flags) {
+  const Command* const command = take_command(words);
+  ASSERT(command != nullptr);
+  Call call;
+  call.words = std::move(words);
+  call.flags = flags;
+  for (const char* shared : {"brokers", "kafka-config", "timeout", "json"})
+    if (outer.has(shared)) call.flags.emplace(shared, outer.text(shared));
+  return command->run(call);
+}
+
+Result<applying::Names> read_device_names(const std::string& path) {
+  const auto rows = read_name_sheet(path);
+  TRY(rows);
+  applying::Names names;
+  for (const auto& [key, row] : *rows) names[key] = {row.site, row.given};
+  return names;
+}
+
+applying::Hooks hooks_of(Call& call) {
+  return {
+      rules_of_flags, read_device_names,
+      [&call](std::vector<std::string> words, const applying::Flags& flags) {
+        return run_nested(call, std::move(words), flags);
+      },
+      [&call](const std::string& topic, std::int64_t ms) { return expiring_events_text(call.cluster(), topic, ms); },
+      [&call](const std::vector<PlannedSite>& sites) { return set_site_labels(call, sites); }};
+}
+
+std::string connections_of(const Call& call) { return call.text("root") + pipeline::connections_folder; }
+
+std::string enrol_folder_of(const Call& call) {
+  const char* const variable = call.has("root") ? nullptr : std::getenv("EDGELOG_ENROL_DIR");
+  return call.text("dir", variable != nullptr ? variable : call.text("root") + "/var/lib/edgelog-enrol");
+}
+
+// The certificate beside the signing key comes first, since that one follows a replaced CA at once.
+Result<enrol::Key> authority_of(const Call& call) {
+  auto key = pipeline::read_authority(enrol_folder_of(call) + "/ca.pem");
+  if (!key) key = pipeline::read_authority(call.text("root") + enrol::workers_ca_file);
+  if (key) return key;
+  return Error{Code::io, "run this with sudo, on a server that `edgelog setup` has prepared: " + key.error().what};
+}
+
+Status say(const Call& call, const std::string& kind, const std::string& sentence) {
+  if (call.has("json"))
+    return print_json([&](Document& out) {
+      out.put("kind", kind);
+      out.put("message", sentence);
+    });
+  print_line(printable(sentence));
+  return Ok{};
+}
+
+Status print_change(const Call& call, const applying::Change& change) {
+  if (call.has("json"))
+    return print_json([&](Document& out) {
+      out.put("kind", change.mark == '+' ? "add" : change.mark == '-' ? "remove" : "change");
+      out.put("message", change.text);
+      out.put("loss", change.loss);
+      out.put_texts("details", change.details);
+    });
+  print_line(
+      printable(fmt::format("{} {}{}{}", change.mark, change.text, change.loss.empty() ? "" : ". This ", change.loss)));
+  for (const std::string& line : change.details) print_line("    " + printable(line));
+  return Ok{};
+}
+
+Status print_plan(const Call& call, const applying::Plan& plan) {
+  for (const applying::Change& change : plan.changes)
+    if (!change.text.empty()) TRY(print_change(call, change));
+  for (const std::string& note : plan.notes) TRY(say(call, "note", note));
+  if (plan.obstacles.empty() && !plan.has_drift()) TRY(say(call, "note", "The installation equals the folder."));
+  TRY(flush_output());
+  if (plan.obstacles.empty()) return Ok{};
+  std::string lines;
+  for (const std::string& obstacle : plan.obstacles) lines += "\n  " + printable(obstacle);
+  return Error{Code::invalid, "the folder cannot be applied here, and nothing was changed:" + lines};
+}
+
+// A worker needs a few seconds to announce itself, or a connection that was just written.
+Result<applying::Plan> settled_plan(const applying::Planning& planning) {
+  const Instant give_up = io::boottime_now() + planning.installation.cluster.options().timeout;
+  for (;; planning.installation.cluster.pause(seconds(1))) {
+    auto plan = applying::make_plan(planning);
+    if (!plan) return Error{Code::io, plan.error().what};
+    if (!plan->may_pass || io::boottime_now() >= give_up) return plan;
+  }
+}
+
+Status test_command(Call& call) {
+  const auto folder = applying::read_folder({call.words[0], call.text("sites")}, hooks_of(call));
+  TRY(folder);
+  const auto outcomes = applying::run_tests(*folder, call.has("update"));
+  TRY(outcomes);
+  for (const applying::TestOutcome& outcome : *outcomes) {
+    if (outcome.failures.empty()) TRY(say(call, "passed", "ok      " + outcome.name));
+    for (const std::string& failure : outcome.failures)
+      TRY(say(call, "failed", fmt::format("FAILED  {}: {}", outcome.name, failure)));
+    if (!outcome.failures.empty()) call.exit_code = 1;
+  }
+  return Ok{};
+}
+
+Status plan_command(Call& call) {
+  const applying::Hooks hooks = hooks_of(call);
+  const auto folder = applying::read_folder({call.words[0], call.text("sites"), connections_of(call)}, hooks);
+  TRY(folder);
+  if (const Status connected = call.connect(); !connected) return Error{Code::io, connected.error().what};
+  const auto authority = authority_of(call);
+  const applying::Installation installation{call.cluster(), call.text("root"),
+                                            authority ? std::optional(*authority) : std::nullopt};
+  const auto plan = settled_plan({*folder, installation, hooks});
+  TRY(plan);
+  TRY(print_plan(call, *plan));
+  if (plan->has_drift()) call.exit_code = exit_drift;
+  return Ok{};
+}
+
+Status agree_to_plan(const Call& call, const applying::Plan& plan) {
+  const auto losses =
+      std::ranges::count_if(plan.changes, [](const applying::Change& change) { return !change.loss.empty(); });
+  Consequences consequences;
+  if (losses > 0)
+    consequences.warn(fmt::format("{} above would remove or delete something.", plural(losses, "change")));
+  TRY(consequences.agreed(call, "apply"));
+  return Ok{};
+}
+
+Status apply_folder(Call& call, const applying::Planning& planning, const applying::ApplyOptions& options) {
+  const auto plan = settled_plan(planning);
+  TRY(plan);
+  TRY(print_plan(call, *plan));
+  TRY(applying::check_at_sites(planning, *plan, options));
+  TRY(agree_to_plan(call, *plan));
+  call.concerned = "version " + plan->definition.digest();
+  const auto sentences = applying::carry_out(planning, *plan, options);
+  if (!sentences) return Error{Code::io, sentences.error().what};
+  for (const std::string& sentence : *sentences) TRY(say(call, "applied", sentence));
+  return Ok{};
+}
+
+Status apply_command(Call& call) {
+  const auto trial = duration_flag(call, "trial", "5m"), wait = duration_flag(call, "wait", "10m");
+  TRY(trial);
+  TRY(wait);
+  const applying::Hooks hooks = hooks_of(call);
+  const auto folder = applying::read_folder({call.words[0], call.text("sites"), connections_of(call)}, hooks);
+  TRY(folder);
+  if (io::file_exists(fmt::format("{}/etc/edgelog/{}", call.text("root"), worker::pause_file)))
+    return Error{Code::locked, fmt::format("this server is {}", worker::pause_reason)};
+  const Signer signer(enrol_folder_of(call));
+  TRY(signer.sign({}));  // A missing sudo shows before anything is written.
+  const auto authority = authority_of(call);
+  TRY(authority);
+  TRY(call.connect());
+  const applying::Installation installation{call.cluster(), call.text("root"), *authority};
+  return apply_folder(call, {*folder, installation, hooks},
+                      {signer, *trial, *wait, call.has("allow-idle"), call.has("allow-loss"), call.has("json")});
+}
+
+Status pull_command(Call& call) {
+  const auto authority = authority_of(call);
+  TRY(authority);
+  TRY(call.connect());
+  const auto pulled = applying::read_for_pull({call.cluster(), call.text("root"), *authority}, call.has("with-names"));
+  TRY(pulled);
+  TRY(applying::write_pulled(*pulled, call.words[0], connections_of(call)));
+  for (const auto& [name, content] : pulled->connections)
+    TRY(say(
+        call, "note",
+        fmt::format("Wrote {}; copy it to the other servers.", pipeline::connection_path(connections_of(call), name))));
+  for (const std::string& note : pulled->notes) TRY(say(call, "note", note));
+  for (const std::string& part : pulled->left_out) call.tell_incomplete(printable("it lacks " + part));
+  return call.done(fmt::format("Wrote {} to {}.", plural(std::ssize(pulled->files), "file"), call.words[0]));
+}
+
+}  // namespace
+
+// clang-format off
+std::vector<Command> pipeline_commands() {
+  constexpr Flag sites_flag{"sites", "FILE", "instead of fleet/sites.csv, as for staging"};
+  constexpr Flag root_flag{"root", "DIR", "holds etc/edgelog and var/lib; default: /"};
+  constexpr Flag authority_flag{"dir", "DIR", "the folder of edgelog-enrol, whose CA signs"};
+  return {
+    {"test", "FOLDER", "Send a pipeline's sample messages through its mappings and queries; needs no server", test_command,
+     {{"update", "", "write the expected rows instead of comparing them"}, sites_flag}, {"my-pipeline", "my-pipeline --update"}},
+    {"plan", "FOLDER", "Show what `apply` would change; exit code 3 if it would change anything", plan_command,
+     {sites_flag, root_flag, authority_flag}, {"my-pipeline", "my-pipeline --kafka-config planner.toml"}},
+    {"apply", "FOLDER", "Make all servers and sites run a pipeline's folder", apply_command,
+     {{"yes", "", "do not ask before a removal or a shorter retention"}, sites_flag,
+      {"trial", "DURATION", "how long a site tries a new bundle; default: 5m"},
+      {"wait", "DURATION", "how long to wait for workers, and for a silent site; default: 10m"},
+      {"allow-idle", "", "go on although no site has mapped a message with a bundle"},
+      {"allow-loss", "", "apply a bundle although a site then stores less, such as when going back"}, root_flag, authority_flag},
+     {"my-pipeline", "my-pipeline --sites staging.csv --yes"}},
+    {"pull", "FOLDER", "Write this installation as a pipeline's folder", pull_command,
+     {{"with-names", "", "also the names of devices, which may be personal"}, root_flag, authority_flag}, {"my-pipeline"}},
+  };
+}
+// clang-format on
+
+}  // namespace edgelog::ops::cli

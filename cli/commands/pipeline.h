@@ -1,0 +1,23 @@
+#pragma once
+// edgelog test, plan, apply and pull, and what they borrow from the other commands. cli/pipeline does the work.
+#include <map>
+#include <vector>
+
+#include "cli/commands/call.h"
+#include "cli/commands/commands.h"
+#include "cli/fleet/folder.h"
+#include "ops/devices/rules.h"
+
+namespace edgelog::ops::cli {
+
+std::vector<Command> pipeline_commands();
+
+// The rules that `edgelog device set DEVICES` makes of these flags.
+Result<std::vector<DeviceRule>> rules_of_flags(const std::string& devices,
+                                               const std::multimap<std::string, std::string>& flags);
+// What `edgelog topic set` says that this retention would delete.
+std::string expiring_events_text(Cluster& cluster, const std::string& topic, std::int64_t retention_ms);
+// The first step of `edgelog fleet apply`.
+Status set_site_labels(Call& call, const std::vector<PlannedSite>& sites);
+
+}  // namespace edgelog::ops::cli

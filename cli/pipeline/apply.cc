@@ -1,0 +1,67 @@
+#include "cli/pipeline/apply.h"
+
+#include <algorithm>
+
+#include "cli/fleet/rollout.h"
+#include "ops/kafka/table_writer.h"
+
+namespace edgelog::ops::applying {
+namespace {
+
+Status make_changes(const Plan& plan, Stage stage) {
+  for (const Change& change : plan.changes)
+    if (change.stage == stage && change.make) TRY(change.make());
+  return Ok{};
+}
+
+// An offline site gets its queued order when it returns, so that is no failure.
+Result<bool> roll_bundles_out(Cluster& cluster, const std::vector<cli::PlannedSite>& sites, const ApplyOptions& options,
+                              bool dry_run) {
+  TRY(cluster.refresh());
+  cli::SiteLog log(cluster);
+  const Duration wait = dry_run ? std::min(options.wait, seconds(30)) : options.wait;
+  const auto code = cli::roll_out(sites, {.dry_run = dry_run, .allow_idle = options.allow_idle, .json = options.json},
+                                  {cluster, log, options.signer, options.trial, wait, options.allow_loss},
+                                  {cluster, log, options.signer, wait});
+  TRY(code);
+  return *code == 0 || *code == cli::exit_sites_away;
+}
+
+}  // namespace
+
+Status write_definition(Cluster& cluster, const cli::Signer& signer, pipeline::Definition definition) {
+  definition.serial = cli::serial_after(definition.serial);
+  definition.author = cli::author_name();
+  const auto signed_texts = signer.sign({pipeline::encode(definition)});
+  TRY(signed_texts);
+  TRY(ensure_table(cluster, pipeline::topic));
+  TableWriter writer(cluster, pipeline::topic);
+  writer.put(pipeline::record_key, signed_texts->front());
+  return writer.flush();
+}
+
+Status check_at_sites(const Planning& planning, const Plan& plan, const ApplyOptions& options) {
+  if (plan.sites_to_check.empty()) return Ok{};
+  const auto accepted = roll_bundles_out(planning.installation.cluster, plan.sites_to_check, options, true);
+  TRY(accepted);
+  if (*accepted) return Ok{};
+  return Error{Code::io, "not every online site accepts its bundle; nothing was changed"};
+}
+
+Result<std::vector<std::string>> carry_out(const Planning& planning, const Plan& plan, const ApplyOptions& options) {
+  Cluster& cluster = planning.installation.cluster;
+  TRY(make_changes(plan, Stage::settings));
+  TRY(cluster.refresh());
+  if (plan.writes_definition) TRY(write_definition(cluster, options.signer, plan.definition));
+  auto sentences = await_workers(cluster, planning.folder.jobs, plan.definition.digest(), options.wait);
+  TRY(sentences);
+  TRY(make_changes(plan, Stage::results));
+  if (std::ranges::count(plan.changes, Stage::bundles, &Change::stage) == 0) return sentences;
+  const auto rolled_out = roll_bundles_out(cluster, planning.folder.sites, options, false);
+  TRY(rolled_out);
+  if (*rolled_out) return sentences;
+  return Error{Code::io,
+               "the servers have the folder, but some sites lack their bundle; correct that, and repeat this command"};
+}
+
+}  // namespace edgelog::ops::applying

@@ -1,0 +1,98 @@
+// Decides from the workers' announcements whether a version runs.
+#include <fmt/format.h>
+#include <fmt/ranges.h>
+
+#include <set>
+
+#include "cli/pipeline/apply.h"
+#include "common/io/loop.h"
+#include "ops/adapters/terminal.h"
+#include "ops/model/format.h"
+#include "ops/pipeline/readiness.h"
+
+namespace edgelog::ops::applying {
+namespace {
+
+// A job needs a moment to meet its first fault, and a fault during a rebalance passes.
+constexpr Duration healthy_for = seconds(3), failing_for = seconds(20);
+
+struct Progress {
+  std::vector<std::string> pending, faults;
+  std::set<std::string> awaiting;  // the jobs that wait for input
+};
+
+void examine_job(const std::string& title, const Job& job, std::set<std::string>& idle, Progress& progress) {
+  if (pipeline::is_working(job)) idle.erase(title);
+  if (pipeline::awaits_input(job))
+    progress.awaiting.insert(title);
+  else if (pipeline::is_starting(job))
+    progress.pending.push_back(fmt::format("the {} is starting at {}", title, job.worker));
+  else if (job.has_problem() && !job.reason.starts_with(no_connection_reason))
+    progress.faults.push_back(fmt::format("{} at {}: {}", title, job.worker, job.reason));
+}
+
+Progress progress_of(const Workers& workers, const Jobs& jobs, const std::string& digest) {
+  Progress progress;
+  std::set<std::string> idle;
+  for (const auto& [name, query] : jobs.queries) idle.insert("query " + name);
+  for (const pipeline::ConnectorText& connector : jobs.connectors) idle.insert(connector.title());
+  for (const Worker& worker : workers.reachable) {
+    if (worker.pipeline->digest == digest)
+      for (const auto& [title, job] : jobs_by_title(worker)) examine_job(title, *job, idle, progress);
+    else if (worker.pipeline->problem.empty())
+      progress.pending.push_back(worker.name + " has not taken this version");
+    else
+      progress.faults.push_back(fmt::format("{}: {}", worker.name, worker.pipeline->problem));
+  }
+  for (const std::string& title : idle) progress.pending.push_back("no worker runs the " + title);
+  return progress;
+}
+
+std::vector<std::string> closing_sentences(const Workers& workers, const Progress& progress,
+                                           const std::string& digest) {
+  std::vector<std::string> sentences, absent;
+  if (!progress.awaiting.empty())
+    sentences.push_back(fmt::format("Waiting for a first event: {}.", fmt::join(progress.awaiting, ", ")));
+  absent.reserve(workers.absent.size());
+  for (const Worker& worker : workers.absent) absent.push_back(worker.name);
+  if (!absent.empty())
+    sentences.push_back(fmt::format("Absent: {}. They take this version when they return.", joined(absent)));
+  sentences.push_back(fmt::format("Version {} runs at {}.", digest, plural(std::ssize(workers.reachable), "worker")));
+  return sentences;
+}
+
+Error not_running(const Progress& progress) {
+  return {
+      Code::io,
+      fmt::format("the definition is stored, but does not run everywhere. Correct the cause and repeat this command, "
+                  "or apply the previous version:\n  {}",
+                  fmt::join(progress.faults.empty() ? progress.pending : progress.faults, "\n  "))};
+}
+
+}  // namespace
+
+Result<std::vector<std::string>> await_workers(Cluster& cluster, const Jobs& jobs, const std::string& digest,
+                                               Duration timeout) {
+  const Instant began = io::boottime_now();
+  Instant last_unwell = began, last_faultless = began, next_line = began + seconds(15);
+  for (;; cluster.pause(milliseconds(500))) {
+    TRY(cluster.retrying([&] { return cluster.refresh(); }));
+    const auto workers = read_workers(cluster);
+    TRY(workers);
+    Progress progress = progress_of(*workers, jobs, digest);
+    const Instant now = io::boottime_now();
+    if (progress.faults.empty()) last_faultless = now;
+    if (progress.faults.empty() && progress.pending.empty()) {
+      if (now - last_unwell >= healthy_for) return closing_sentences(*workers, progress, digest);
+      continue;
+    }
+    last_unwell = now;
+    for (std::string& fault : progress.faults) fault = printable(fault);
+    if (now - last_faultless >= failing_for || now - began >= timeout) return not_running(progress);
+    if (now < next_line) continue;
+    tell(printable("Waiting: " + (progress.faults.empty() ? progress.pending : progress.faults).front()));
+    next_line = now + seconds(15);
+  }
+}
+
+}  // namespace edgelog::ops::applying

@@ -1,0 +1,64 @@
+#pragma once
+// A pipeline's folder (docs/operate/apply.md). Everything that can be checked without a server is checked here.
+#include <optional>
+
+#include "cli/pipeline/hooks.h"
+#include "ops/kafka/roles.h"
+#include "ops/pipeline/connectors.h"
+#include "ops/pipeline/definition.h"
+#include "streams/query/query.h"
+
+namespace edgelog::ops::applying {
+
+inline constexpr const char* author_of_files = "pipeline";  // The member `by` of the rules and names that apply owns.
+
+struct TopicEntry {
+  std::optional<std::int64_t> retention_ms, partitions;  // A retention of 0 is unlimited.
+};
+
+struct Login {
+  Flags flags;  // of `edgelog user add`
+  Rights rights;
+};
+using Logins = std::map<std::string, Login>;
+
+// The queries and connectors of a definition.
+struct Jobs {
+  std::map<std::string, streams::Query> queries;
+  std::vector<pipeline::ConnectorText> connectors;
+
+  // Whether a query or a source creates the topic, with settings of its own.
+  bool creates(const std::string& topic) const;
+};
+
+struct Folder {
+  std::string path;
+  pipeline::Definition definition = {};  // without serial, author and former_lake
+  Jobs jobs = {};
+  std::map<std::string, TopicEntry> topics = {};
+  Logins logins = {};
+  std::vector<DeviceRule> rules = {};
+  std::optional<Names> names = {};  // Without devices.csv, all names are left alone.
+  std::vector<cli::PlannedSite> sites = {};
+};
+
+struct FolderOptions {
+  std::string path;
+  std::string sites = {};        // a file instead of fleet/sites.csv
+  std::string connections = {};  // Those that this folder has are checked with their connectors.
+};
+
+// Code::invalid names file, line and cause.
+Result<Folder> read_folder(const FolderOptions& options, const Hooks& hooks);
+
+Result<Jobs> read_jobs(const pipeline::Files& files);
+Result<Logins> read_logins(const std::string& text);
+Status read_topics(const std::string& text, Folder& folder);
+Status read_rules(const std::string& text, const Hooks& hooks, Folder& folder);
+
+// Setup makes these for its programs.
+bool is_login_of_setup(std::string_view name);
+// As the files have it: "30d" or "unlimited".
+std::string retention_word(std::int64_t ms);
+
+}  // namespace edgelog::ops::applying

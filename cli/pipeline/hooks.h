@@ -1,0 +1,34 @@
+#pragma once
+// What `edgelog test`, `plan` and `apply` borrow from the other commands, so that a file means what their flags mean.
+#include <functional>
+#include <map>
+#include <string>
+#include <vector>
+
+#include "cli/fleet/folder.h"
+#include "ops/devices/names.h"
+#include "ops/devices/rules.h"
+
+namespace edgelog::ops::applying {
+
+using Flags = std::multimap<std::string, std::string>;
+
+struct NamedDevice {
+  std::string site;
+  DeviceName given;
+};
+using Names = std::map<std::string, NamedDevice>;  // by SITE/DEVICE
+
+struct Hooks {
+  // The rules that `edgelog device set DEVICES` makes of these flags.
+  std::function<Result<std::vector<DeviceRule>>(const std::string& devices, const Flags&)> rules_of;
+  std::function<Result<Names>(const std::string& path)> read_names;
+  // Runs another command, such as {"user", "add", "billing"}, with the same login.
+  std::function<Status(std::vector<std::string> words, const Flags&)> run;
+  // What a shorter retention would delete, such as "about 100 events at once".
+  std::function<std::string(const std::string& topic, std::int64_t retention_ms)> expiring_text;
+  // Writes the labels, and says who gains or loses sight of what.
+  std::function<Status(const std::vector<cli::PlannedSite>&)> set_labels;
+};
+
+}  // namespace edgelog::ops::applying

@@ -1,0 +1,171 @@
+// Plans the queries and connectors, which reach the workers as one definition.
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <set>
+
+#include "cli/pipeline/plan.h"
+#include "ops/model/format.h"
+
+namespace edgelog::ops::applying {
+namespace {
+
+using JobTexts = std::map<std::string, std::string>;  // by title; equal for jobs that differ only in their layout
+
+JobTexts texts_of(const Jobs& jobs, const pipeline::Files& files, bool with_connections) {
+  JobTexts texts;
+  for (const auto& [name, query] : jobs.queries) {
+    std::string& lines = texts["query " + name] = query.text;
+    for (const streams::TableSpec& table : query.tables)
+      if (const auto rows = files.find(table.file); rows != files.end()) lines += rows->second + '\n';
+  }
+  for (const pipeline::ConnectorText& connector : jobs.connectors)
+    texts[connector.title()] =
+        connector.settings + (with_connections ? fmt::format("connection = '{}'\n", connector.connection) : "");
+  return texts;
+}
+
+void compare_jobs(JobTexts before, const JobTexts& after, Plan& plan) {
+  for (const auto& [title, lines] : after) {
+    const auto old = before.extract(title);
+    if (old && old.mapped() == lines) continue;
+    plan.changes.push_back({.mark = old ? '~' : '+',
+                            .text = title,
+                            .stage = Stage::definition,
+                            .details = old ? changed_lines(old.mapped(), lines) : std::vector<std::string>()});
+  }
+  for (const auto& [title, lines] : before)
+    plan.changes.push_back({.mark = '-',
+                            .text = title,
+                            .stage = Stage::definition,
+                            .loss = "stops it; its topics, tables and offsets stay"});
+}
+
+// The workers would refuse these edits, or wait without end.
+void check_query_edits(const Jobs& before, const Jobs& after, Plan& plan) {
+  for (const auto& [name, old] : before.queries) {
+    if (const auto now = after.queries.find(name); now != after.queries.end()) {
+      if (now->second.to == old.to && now->second.grid != old.grid)
+        plan.obstacles.push_back(
+            fmt::format("{}: its windows were {} and are now {}, so it would count records twice in the topic {}; "
+                        "give the query a new name and a new topic in `to`",
+                        old.path, old.grid, now->second.grid, old.to));
+      continue;
+    }
+    if (!old.windows || after.creates(old.to)) continue;
+    for (const auto& [reader, query] : after.queries)
+      if (std::ranges::count(query.topics(), old.to) > 0)
+        plan.obstacles.push_back(
+            fmt::format("the query {} would wait for the open windows of the removed query {}; remove both, or give "
+                        "it another input",
+                        reader, name));
+  }
+}
+
+void check_announced_jobs(const Workers& workers, const JobTexts& wanted, bool was_applied, Plan& plan) {
+  for (const auto* some : {&workers.reachable, &workers.absent})
+    for (const Worker& worker : *some)
+      for (const auto& [title, job] : jobs_by_title(worker))
+        if (!was_applied && worker.pipeline->digest.empty() && !wanted.contains(title))
+          plan.obstacles.push_back(
+              fmt::format("{} has the {}, which the folder lacks; add it, as `edgelog pull` does on that server, or "
+                          "remove it there first",
+                          worker.name, title));
+  for (const Worker& worker : workers.others)
+    for (const auto& [title, job] : jobs_by_title(worker))
+      if (wanted.contains(title))
+        plan.obstacles.push_back(
+            fmt::format("{} has its own {}, and does not follow the pipeline; upgrade that server and run `edgelog "
+                        "setup` there, or stop that worker",
+                        worker.name, title));
+}
+
+void check_workers_suffice(const Workers& workers, const Jobs& jobs, Plan& plan) {
+  bool runs_queries = false;
+  std::map<std::string, std::vector<std::string>> lacking;  // workers, by connection
+  std::set<std::string> defined;
+  for (const pipeline::ConnectorText& connector : jobs.connectors) lacking[connector.connection];
+  for (const Worker& worker : workers.reachable) {
+    if (worker.has_twin)
+      plan.obstacles.push_back(
+          fmt::format("two workers have the name {}; `edgelog status` has the remedy", worker.name));
+    runs_queries = runs_queries || worker.name.starts_with("streams/");
+    if (!worker.name.starts_with("connect/")) continue;
+    defined.insert(worker.pipeline->connections.begin(), worker.pipeline->connections.end());
+    for (auto& [connection, names] : lacking)
+      if (std::ranges::count(worker.pipeline->connections, connection) == 0) names.push_back(worker.name);
+  }
+  const std::size_t known = plan.obstacles.size();
+  if (!jobs.queries.empty() && !runs_queries)
+    plan.obstacles.emplace_back(
+        "no edgelog-streams follows the pipeline; install that package, and run `sudo edgelog setup HOST`");
+  for (const auto& [connection, names] : lacking) {
+    if (!defined.contains(connection))
+      plan.obstacles.push_back(fmt::format("no running edgelog-connect has the connection {}; write {} on each server",
+                                           connection,
+                                           pipeline::connection_path(pipeline::connections_folder, connection)));
+    else if (!names.empty())
+      plan.notes.push_back(fmt::format("The connection {} is missing at {}, which cannot take its connectors over.",
+                                       connection, joined(names)));
+  }
+  plan.may_pass = plan.may_pass || plan.obstacles.size() > known;
+}
+
+void compare_workers(const Workers& workers, const AppliedDefinition& applied, Plan& plan) {
+  const std::string digest = applied.newest ? applied.newest->digest() : "";
+  std::vector<std::string> behind;
+  for (const Worker& worker : workers.reachable) {
+    if (worker.pipeline->digest != digest) behind.push_back(worker.name);
+    if (!worker.pipeline->problem.empty())
+      plan.notes.push_back(fmt::format("{}: {}.", worker.name, worker.pipeline->problem));
+  }
+  const bool is_lost = applied.newest && !applied.is_in_log;
+  if (is_lost)
+    plan.changes.push_back(
+        {.text = "definition: the log's is missing, older, damaged or forged", .stage = Stage::definition});
+  if (!behind.empty())
+    plan.changes.push_back(
+        {.text = "definition: another version runs at " + joined(behind), .stage = Stage::definition});
+  plan.writes_definition = is_lost || !behind.empty() || digest != plan.definition.digest();
+}
+
+// Jobs that workers announce from a definition which nobody can read any more.
+void add_announced(const Workers& workers, JobTexts& before) {
+  for (const Worker& worker : workers.reachable)
+    for (const auto& [title, job] : jobs_by_title(worker))
+      if (!worker.pipeline->digest.empty() && !title.ends_with(".slot")) before.try_emplace(title);
+}
+
+// A server's own files count only as far as a worker runs them.
+void keep_announced(const Workers& workers, JobTexts& before) {
+  std::erase_if(before, [&](const auto& entry) {
+    return std::ranges::none_of(workers.reachable,
+                                [&](const Worker& worker) { return jobs_by_title(worker).contains(entry.first); });
+  });
+}
+
+}  // namespace
+
+Status plan_jobs(const Planning& planning, const AppliedDefinition& applied, Plan& plan) {
+  const Folder& folder = planning.folder;
+  const auto workers = read_workers(planning.installation.cluster);
+  TRY(workers);
+  const bool was_applied = applied.newest.has_value();
+  pipeline::Files files = was_applied ? applied.newest->files : pipeline::Files();
+  if (!was_applied)  // Elsewhere, or without sudo, every job counts as new.
+    if (auto own = read_own_jobs(planning.installation.root)) files = std::move(own->files);
+  const auto read = read_jobs(files);
+  const Jobs jobs = read ? *read : Jobs{};
+  JobTexts before = texts_of(jobs, files, was_applied);
+  if (!was_applied) keep_announced(*workers, before);
+  if (!was_applied || !read) add_announced(*workers, before);
+  const JobTexts after = texts_of(folder.jobs, folder.definition.files, was_applied);
+  compare_jobs(std::move(before), after, plan);
+  check_query_edits(jobs, folder.jobs, plan);
+  check_announced_jobs(*workers, after, was_applied, plan);
+  check_workers_suffice(*workers, folder.jobs, plan);
+  compare_workers(*workers, applied, plan);
+  return Ok{};
+}
+
+}  // namespace edgelog::ops::applying

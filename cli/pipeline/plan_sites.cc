@@ -1,0 +1,98 @@
+// Plans fleet/: the sites' labels, and their bundles. cli/fleet rolls the bundles out.
+#include <fmt/format.h>
+
+#include "cli/fleet/order_sender.h"
+#include "cli/pipeline/plan.h"
+#include "common/fleet/bundle.h"
+#include "ops/kafka/table_writer.h"
+#include "ops/model/format.h"
+
+namespace edgelog::ops::applying {
+namespace {
+
+std::string label_lines(const fleet::Labels& labels) {
+  std::string lines;
+  for (const auto& [name, value] : labels) lines += fmt::format("{} = {}\n", name, value);
+  return lines;
+}
+
+std::string bundle_lines(const fleet::Bundle& bundle) {
+  std::string lines = bundle.settings + '\n' + label_lines(bundle.values);
+  for (const auto& [name, content] : bundle.files) lines += content + '\n';
+  return lines;
+}
+
+void plan_labels(const Planning& planning, const cli::SiteLog& log, Plan& plan) {
+  std::vector<std::string> agents, details;
+  for (const cli::PlannedSite& site : planning.folder.sites) {
+    const fleet::Labels& present = log.site(site.row.agent).labels;
+    if (present == site.row.labels) continue;
+    agents.push_back(site.row.agent);
+    if (agents.size() > 8) continue;
+    for (const std::string& line : changed_lines(label_lines(present), label_lines(site.row.labels)))
+      details.push_back(fmt::format("{} ({})", line, site.row.agent));
+  }
+  if (agents.empty()) return;
+  const auto make = [&planning]() -> Status {
+    TRY(ensure_table(planning.installation.cluster, std::string(fleet::sites_topic)));
+    return planning.hooks.set_labels(planning.folder.sites);
+  };
+  plan.changes.push_back({.text = "labels of " + some_of(agents), .make = make, .details = std::move(details)});
+}
+
+// An offline site whose order waits for it is no drift.
+bool has_bundle(const cli::SiteLog& log, const cli::PlannedSite& site) {
+  const cli::KnownSite& known = log.site(site.row.agent);
+  if (!cli::has_open_order(known))
+    return known.record && known.record->report.running.digest == site.digest &&
+           known.record->report.last.state == fleet::OrderState::applied;
+  return known.order->digest == site.digest && !log.is_online(site.row.agent);
+}
+
+Status plan_bundles(const Planning& planning, const cli::SiteLog& log, Plan& plan) {
+  std::map<std::string, std::vector<std::string>> lacking, skipped;  // by bundle, and by reason
+  std::map<std::string, const cli::PlannedSite*> examples;
+  for (const cli::PlannedSite& site : planning.folder.sites) {
+    if (!site.bundle || has_bundle(log, site)) continue;
+    lacking[site.row.bundle].push_back(site.row.agent);
+    examples.emplace(site.row.bundle, &site);
+    if (const std::string obstacle = log.obstacle(site.row.agent); !obstacle.empty())
+      skipped[obstacle].push_back(site.row.agent);
+    else if (log.is_online(site.row.agent) && !cli::has_open_order(log.site(site.row.agent)))
+      plan.sites_to_check.push_back(site);
+  }
+  if (lacking.empty()) return Ok{};
+  const auto ordered = read_ordered_bundles(planning.installation);
+  TRY(ordered);
+  for (const auto& [name, site] : examples) {
+    Change& change = plan.changes.emplace_back();
+    change.text = fmt::format("bundle {} at {}", name, some_of(lacking[name]));
+    change.stage = Stage::bundles;
+    if (const auto old = ordered->find(site->row.agent); old != ordered->end())
+      change.details = changed_lines(bundle_lines(old->second), bundle_lines(*site->bundle));
+  }
+  for (const auto& [reason, agents] : skipped)
+    plan.notes.push_back(fmt::format("{} can get no bundle: {}.", some_of(agents), reason));
+  return Ok{};
+}
+
+}  // namespace
+
+Result<std::vector<Building>> plan_sites(const Planning& planning, Plan& plan) {
+  Cluster& cluster = planning.installation.cluster;
+  cli::SiteLog log(cluster);
+  if (cluster.topic(fleet::sites_topic)) {
+    TRY(log.read_on());
+    TRY(log.refresh_online());
+  }
+  plan_labels(planning, log, plan);
+  TRY(plan_bundles(planning, log, plan));
+  SiteRegister sites = log.snapshot().site_register ? *log.snapshot().site_register : SiteRegister{};
+  for (const cli::PlannedSite& site : planning.folder.sites) {
+    if (!sites.present(site.row.agent)) sites.assign(site.row.agent, site.row.agent, 0);
+    sites.set_labels(site.row.agent, std::make_shared<const fleet::Labels>(site.row.labels));
+  }
+  return sites.buildings();
+}
+
+}  // namespace edgelog::ops::applying

@@ -1,0 +1,143 @@
+// Plans topics.toml: topics, their retention in the log, and their retention in the lake. Nothing deletes a topic.
+#include <fmt/format.h>
+
+#include "cli/pipeline/plan.h"
+#include "common/config/quantity.h"
+#include "lake/reader/offers.h"
+#include "ops/adapters/terminal.h"
+#include "ops/kafka/topics.h"
+#include "ops/model/format.h"
+
+namespace edgelog::ops::applying {
+namespace {
+
+constexpr std::int64_t default_partitions = 3;  // as for the topics that a gateway creates
+
+bool is_shorter(std::int64_t ms, std::int64_t than_ms) { return ms > 0 && (than_ms <= 0 || ms < than_ms); }
+
+Change topic_creation(const Planning& planning, const std::string& name, const TopicEntry& entry) {
+  Flags flags{{"partitions", std::to_string(entry.partitions.value_or(default_partitions))}, {"if-absent", "true"}};
+  if (planning.installation.cluster.brokers().size() >= 3) flags.emplace("replicas", "3");
+  if (entry.retention_ms) flags.emplace("retention", retention_word(*entry.retention_ms));
+  return {
+      '+',
+      fmt::format("topic {}{}", name, entry.retention_ms ? ": retention " + retention_word(*entry.retention_ms) : ""),
+      [&hooks = planning.hooks, name, flags] { return hooks.run({"topic", "create", name}, flags); }};
+}
+
+Status set_retention(const Hooks& hooks, const std::string& name, std::int64_t ms) {
+  return hooks.run({"topic", "set", name}, {{"retention", retention_word(ms)}, {"yes", "true"}});
+}
+
+// A query gives its topic the partitions of its input, so apply must not create that topic.
+Change retention_of_results(const Planning& planning, const std::string& name, std::int64_t ms) {
+  const auto make = [&hooks = planning.hooks, &cluster = planning.installation.cluster, name, ms]() -> Status {
+    const auto appears = [&]() -> Status {
+      TRY(cluster.refresh());
+      if (cluster.topic(name)) return Ok{};
+      return Error{Code::timeout,
+                   fmt::format("the topic {} has no retention yet, because its query waits for input; add the "
+                               "query's topics to topics.toml, or repeat this command later",
+                               name)};
+    };
+    TRY(cluster.retrying(appears));
+    return set_retention(hooks, name, ms);
+  };
+  return {'+', fmt::format("topic {}: retention {}", name, retention_word(ms)), make, Stage::results};
+}
+
+Status plan_retention(const Planning& planning, const std::string& name, std::int64_t wanted_ms, Plan& plan) {
+  const auto settings = topic_settings(planning.installation.cluster, name);
+  TRY(settings);
+  const TopicSetting* const setting = find_named(*settings, "retention.ms");
+  const auto stored = config::parse_integer(setting == nullptr ? "" : setting->value);
+  if (!stored) return Error{Code::io, fmt::format("the brokers do not tell the retention of the topic {}", name)};
+  if (std::max<std::int64_t>(*stored, 0) == wanted_ms) return Ok{};
+  Change& change = plan.changes.emplace_back();
+  change.text =
+      fmt::format("topic {}: retention {} instead of {}", name, retention_word(wanted_ms), retention_word(*stored));
+  change.make = [&hooks = planning.hooks, name, wanted_ms] { return set_retention(hooks, name, wanted_ms); };
+  if (is_shorter(wanted_ms, *stored)) change.loss = "deletes " + planning.hooks.expiring_text(name, wanted_ms);
+  return Ok{};
+}
+
+void plan_partitions(const Hooks& hooks, const Topic& topic, std::int64_t wanted, Plan& plan) {
+  const std::int64_t present = std::ssize(topic.partitions);
+  if (wanted < present)
+    plan.obstacles.push_back(
+        fmt::format("topics.toml: the topic {} has {} partitions, and cannot have fewer", topic.name, present));
+  if (wanted <= present) return;
+  const Flags flags{{"partitions", std::to_string(wanted)}, {"yes", "true"}};
+  plan.changes.push_back(
+      {.text = fmt::format("topic {}: {} partitions instead of {}", topic.name, wanted, present),
+       .make = [&hooks, name = topic.name, flags] { return hooks.run({"topic", "set", name}, flags); },
+       .loss = "moves keys to other partitions, and cannot be undone"});
+}
+
+void plan_lake_topic(const std::vector<Offer>& lakes, const std::string& topic, std::int64_t ms, Plan& plan) {
+  Change change{.mark = '+',
+                .text = fmt::format("lake of {}: retention {}", topic, retention_word(ms)),
+                .stage = Stage::definition};
+  bool differs = false;
+  for (const Offer& lake : lakes) {
+    const auto kept = lake.topics.find(topic);
+    differs = differs || kept == lake.topics.end() || kept->second.retention_ms != ms;
+    if (kept == lake.topics.end()) continue;
+    change.mark = '~';
+    if (!is_shorter(ms, kept->second.retention_ms)) continue;
+    change.loss = fmt::format("deletes the rows that the lake has had for more than {}; it keeps them for {} now",
+                              retention_word(ms), retention_word(kept->second.retention_ms));
+  }
+  if (change.mark == '+') change.details = {"whoever may read the topic can then read its events for that long"};
+  if (differs) plan.changes.push_back(std::move(change));
+}
+
+}  // namespace
+
+Status plan_topics(const Planning& planning, Plan& plan) {
+  for (const auto& [name, entry] : planning.folder.topics) {
+    const auto topic = planning.installation.cluster.topic(name);
+    if (!topic && topic.error().code != Code::not_found) return topic.error();
+    if (!topic && planning.folder.jobs.creates(name)) {
+      if (entry.retention_ms) plan.changes.push_back(retention_of_results(planning, name, *entry.retention_ms));
+    } else if (!topic) {
+      // The lake waits for a topic that it alone names.
+      if (entry.retention_ms || entry.partitions || !planning.folder.definition.lake.contains(name))
+        plan.changes.push_back(topic_creation(planning, name, entry));
+    } else {
+      if (entry.retention_ms) TRY(plan_retention(planning, name, *entry.retention_ms, plan));
+      if (entry.partitions) plan_partitions(planning.hooks, *topic, *entry.partitions, plan);
+    }
+  }
+  return Ok{};
+}
+
+Status plan_lake(const Planning& planning, const pipeline::Definition& before, Plan& plan) {
+  const pipeline::Retentions& wanted = plan.definition.lake;
+  plan.definition.former_lake = before.former_lake;
+  for (const auto& [topic, ms] : before.lake) {
+    plan.definition.former_lake[topic] = ms;
+    if (!wanted.contains(topic))
+      plan.changes.push_back(
+          {.mark = '-',
+           .text = fmt::format("lake of {}; its rows stay, with their retention", topic),
+           .stage = Stage::definition,
+           .loss = "ends the copying of new events, unless a server's own connect.toml lists the topic"});
+  }
+  std::erase_if(plan.definition.former_lake, [&](const auto& entry) { return wanted.contains(entry.first); });
+  if (wanted.empty()) return Ok{};
+  auto lakes = read_offers_or_denial(planning.installation.cluster);
+  TRY(lakes);
+  std::erase_if(*lakes, [](const Offer& lake) { return lake.is_withdrawn || lake.urls.empty(); });
+  if (lakes->empty()) {
+    plan.obstacles.emplace_back(
+        "topics.toml has `lake`, but no server has a lake; run `sudo edgelog setup HOST --union-read`");
+    plan.may_pass = true;
+  }
+  for (const auto& [topic, ms] : wanted)
+    if (const auto old = before.lake.find(topic); old == before.lake.end() || old->second != ms)
+      plan_lake_topic(*lakes, topic, ms, plan);
+  return Ok{};
+}
+
+}  // namespace edgelog::ops::applying

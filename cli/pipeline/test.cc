@@ -1,0 +1,179 @@
+#include "cli/pipeline/test.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <set>
+
+#include "cli/pipeline/programs.h"
+#include "cli/pipeline/samples.h"
+#include "common/io/files.h"
+#include "common/json/object.h"
+#include "common/text/lines.h"
+#include "common/text/strings.h"
+
+namespace edgelog::ops::applying {
+namespace {
+
+using RowsByTopic = std::map<std::string, std::vector<std::string>>;
+
+// Which fields the samples of all cases have yielded.
+class SeenFields {
+ public:
+  explicit SeenFields(const Folder& folder) : folder_(folder) {}
+
+  void add(const std::string& topic, const json::Object& row) {
+    std::set<std::string> paths;
+    add_paths(row, "", paths);
+    for (const DeviceRule& rule : folder_.rules) {
+      const auto follows = [&](const json::Field& field) { return rule.can_follow(field); };
+      if (rule.is_for_doors() ? std::ranges::any_of(row, follows) : has_path(paths, rule.field_in(row.text("key"))))
+        fed_rules_.insert(&rule);
+    }
+    by_topic_[topic].merge(paths);
+  }
+
+  std::vector<std::string> missing() {
+    std::vector<std::string> failures;
+    for (const auto& [name, query] : folder_.jobs.queries) {
+      for (const streams::Source& source : query.sources) add_missing(query, source.topic, source.declared, failures);
+      for (const streams::TableSpec& table : query.tables)
+        if (!table.topic.empty()) add_missing(query, table.topic, table.fields, failures);
+    }
+    for (const DeviceRule& rule : folder_.rules)
+      if (!fed_rules_.contains(&rule) && rule.alarm != DeviceRule::no_alarm)
+        failures.push_back(fmt::format("rules.toml: the rule for {} needs the field {}, which no sample yields",
+                                       rule.devices, rule.field));
+    return failures;
+  }
+
+ private:
+  static void add_paths(const json::Object& object, const std::string& prefix, std::set<std::string>& paths) {
+    for (const json::Field& field : object) {
+      if (field.value.kind == json::Kind::null) continue;
+      const std::string path = prefix + std::string(field.name);
+      paths.insert(path);
+      if (field.value.raw.starts_with('{')) add_paths(object.object(field.name), path + '.', paths);
+      if (field.value.raw.starts_with('[')) paths.insert(path + ".*");
+    }
+  }
+
+  // Any path into a list counts.
+  static bool has_path(const std::set<std::string>& paths, std::string_view field) {
+    return std::ranges::any_of(paths, [&](std::string_view path) {
+      return path == field || (path.ends_with(".*") && field.starts_with(path.substr(0, path.size() - 1)));
+    });
+  }
+
+  // Only corrections and early results have the last two.
+  void add_missing(const streams::Query& query, const std::string& topic, const std::vector<streams::Field>& fields,
+                   std::vector<std::string>& failures) {
+    for (const streams::Field& field : fields) {
+      if (field.hidden || by_topic_[topic].contains(field.name) || field.name == "retracted" || field.name == "final")
+        continue;
+      std::string failure =
+          fmt::format("{} needs the field {} of the topic {}, which no sample yields", query.path, field.name, topic);
+      if (std::ranges::count(failures, failure) == 0) failures.push_back(std::move(failure));
+    }
+  }
+
+  const Folder& folder_;
+  std::map<std::string, std::set<std::string>> by_topic_;
+  std::set<const DeviceRule*> fed_rules_;
+};
+
+// Each line of expected/dead-letters.txt is a part of an expected dead letter's reason.
+Status compare_dead_letters(const std::string& expected, const std::vector<std::string>& letters,
+                            TestOutcome& outcome) {
+  const std::string path = expected + "/dead-letters.txt";
+  const auto bytes = io::file_exists(path) ? cli::read_given_file(path) : std::string();
+  TRY(bytes);
+  const auto content = text::read_whole(*bytes, path);
+  TRY(content);
+  const std::vector<std::string> parts = text::split(*content, '\n');
+  const auto has = [](const std::string& letter, const std::string& part) {
+    return letter.find(part) != std::string::npos;
+  };
+  for (const std::string& letter : letters)
+    if (std::ranges::none_of(parts, [&](const std::string& part) { return has(letter, part); }))
+      outcome.failures.push_back("unexpected dead letter: " + letter);
+  for (const std::string& part : parts)
+    if (std::ranges::none_of(letters, [&](const std::string& letter) { return has(letter, part); }))
+      outcome.failures.push_back("missing dead letter: " + part);
+  return Ok{};
+}
+
+Status write_expected(const std::string& directory, RowsByTopic rows) {
+  const std::string expected = directory + "/expected";
+  for (const std::string& topic : names_in(directory + "/given", ".jsonl")) rows.erase(topic);
+  for (const std::string& topic : names_in(expected, ".jsonl")) rows.try_emplace(topic);
+  TRY(io::make_folder(expected, 0755));
+  for (const auto& [topic, lines] : rows) {
+    std::string content;
+    for (const std::string& line : lines) content += line + '\n';
+    TRY(io::replace_file(fmt::format("{}/{}.jsonl", expected, topic), content, 0644));
+  }
+  return Ok{};
+}
+
+// A case must not pass because it expects nothing.
+void require_expectations(const Folder& folder, const std::string& expected, const RowsByTopic& rows,
+                          TestOutcome& outcome) {
+  const std::vector<std::string> topics = names_in(expected, ".jsonl");
+  for (const auto& [name, query] : folder.jobs.queries)
+    if (rows.contains(query.to) && std::ranges::count(topics, query.to) == 0)
+      outcome.failures.push_back(fmt::format(
+          "the query {} has results, but there is no {}/{}.jsonl; --update writes it", name, expected, query.to));
+  if (outcome.failures.empty() && topics.empty() && !io::file_exists(expected + "/dead-letters.txt"))
+    outcome.failures.push_back(fmt::format("there is no {}/TOPIC.jsonl; --update writes them", expected));
+}
+
+Result<TestOutcome> run_case(const Folder& folder, const std::string& name, bool updates, SeenFields& seen) {
+  const std::string directory = fmt::format("{}/tests/{}", folder.path, name), expected = directory + "/expected";
+  auto samples = read_samples(folder, directory);
+  TRY(samples);
+  std::vector<std::string> words{"edgelog-streams", "chain", folder.path + "/queries"};
+  if (!updates && io::file_exists(expected)) words.push_back(expected);
+  const auto ended = run_program(words, samples->records);
+  TRY(ended);
+  if (ended->code > 1) return Error{Code::invalid, directory + ": correct the mistake above"};
+  TestOutcome outcome{name, {}};
+  if (ended->code == 1)
+    outcome.failures.emplace_back("the rows differ; if the change is right, run this with --update");
+  RowsByTopic rows;
+  std::vector<std::string> letters = std::move(samples->refusals);
+  for (const std::string& line : text::split(ended->output, '\n')) {
+    const json::Object printed = json::Object::parse(line).value_or(json::Object()), row = printed.object("row");
+    if (printed.text("topic") == streams::dead_letter_topic) {
+      letters.push_back(fmt::format("query {}: {}: {}", row.text("query"), row.text("key"), row.text("reason")));
+      continue;
+    }
+    rows[printed.text("topic")].emplace_back(printed.nested("row"));
+    seen.add(printed.text("topic"), row);
+  }
+  TRY(compare_dead_letters(expected, letters, outcome));
+  if (updates) TRY(write_expected(directory, rows));
+  require_expectations(folder, expected, rows, outcome);
+  return outcome;
+}
+
+}  // namespace
+
+Result<std::vector<TestOutcome>> run_tests(const Folder& folder, bool updates) {
+  const std::vector<std::string> cases = names_in(folder.path + "/tests", "");
+  if (cases.empty())
+    return Error{Code::invalid, fmt::format("there is no test; put sample messages into {}/tests/NAME/messages.txt, as "
+                                            "`mosquitto_sub -v` prints them",
+                                            folder.path)};
+  SeenFields seen(folder);
+  std::vector<TestOutcome> outcomes;
+  for (const std::string& name : cases) {
+    auto outcome = run_case(folder, name, updates, seen);
+    TRY(outcome);
+    outcomes.push_back(std::move(*outcome));
+  }
+  outcomes.push_back({"fields", seen.missing()});
+  return outcomes;
+}
+
+}  // namespace edgelog::ops::applying

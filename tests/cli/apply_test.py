@@ -1,0 +1,209 @@
+"""`edgelog plan`, `apply` and `pull` with one secured broker and both workers. tests/deploy/apply_cluster_test.py has three
+installed servers."""
+
+import json
+import re
+import shutil
+import subprocess
+
+import pytest
+from local_pipeline import Pipeline
+from procs import get, write_text
+from security import Security
+
+from tests.connect.databases import Postgres
+from tests.support import harness
+from tests.support.installation import free_base_port
+
+KEYS = 'sql = "SELECT key, temperature_c FROM climate"\nfrom.climate = { temperature_c = "number" }\nto = "keys"\n'
+
+
+class OneServer(harness.TestCase):
+    def setUp(self):
+        super().setUp()
+        base = free_base_port()
+        self.brokers, self.security = f'127.0.0.1:{base}', Security(self.bin, self.folder / 'security')
+        flags = '--data', self.folder / 'broker', '--admin', f'127.0.0.1:{base + 200}', *self.security.broker_flags(self.brokers)
+        self.start('broker', self.bin / 'edgelog-broker', *flags)
+        self.pipeline = shutil.copytree(harness.ROOT / 'examples/pipeline', self.folder / 'my pipeline')
+        write_text(self.pipeline / 'fleet/sites.csv', 'agent,bundle,zone\nhome,,Europe/Amsterdam\n')
+        self.workers = Pipeline(self.bin, self.pipeline, self.folder, base, self.brokers, security=self.security)
+        self.workers.apply = lambda _: None
+        self.root = self.workers.directory
+        self.addCleanup(self.workers.stop)
+
+    def edgelog(self, *words, code=0, user='admin', stdin=''):
+        done = self.call(
+            'edgelog', *words, '--brokers', self.brokers, *self.security.client_flags(user), stdin=stdin, seconds=300
+        )
+        self.assertEqual(done.returncode, code, done.stdout + done.stderr)
+        return done.stdout + done.stderr
+
+    def on_server(self, command, *flags, code=0, folder=None):
+        return self.edgelog(command, folder or self.pipeline, '--root', self.root, *flags, code=code)
+
+    def edit(self, name, old, new):
+        path = self.pipeline / name
+        self.assertIn(old, path.read_text())
+        path.write_text(path.read_text().replace(old, new))
+
+    def status_of(self, worker):
+        code, text = get(f'http://{worker.address}/status')
+        return json.loads(text) if code == 200 else {}
+
+    def running(self):
+        return sorted(job['name'] for worker in self.workers.workers for job in worker.jobs() if job['state'] == 'running')
+
+    def plan_in_ci(self):
+        """Runs the example's job, and returns what it prints."""
+        login = self.security.config('admin').read_text().replace('"admin"', '"ci"').replace('admin.password', 'ci.password')
+        write_text(self.security.config('ci'), f'brokers = ["{self.brokers}"]\n{login}')
+        self.edgelog('user', 'password', 'ci', '--password-file', self.security.password('ci'))
+        write_text(self.pipeline / 'tests/bathroom/test.toml', f'mapping = "{self.pipeline}/fleet/homes/thermiq.toml"\n')
+        commands = re.findall(r'- run: (.*)', (self.pipeline / '.github/workflows/pipeline.yml').read_text())
+        environment = {'PATH': f'{self.bin}:/usr/bin:/bin', 'EDGELOG_KAFKA_CONFIG': self.security.config('ci')}
+        done = subprocess.run(
+            ['sh', '-ec', '\n'.join(commands)], cwd=self.pipeline, env=environment, capture_output=True, text=True, check=False
+        )
+        self.assertEqual(done.returncode, 0, done.stdout + done.stderr)
+        return done.stdout
+
+    def test_apply_makes_it_so_and_ci_sees_each_difference(self):
+        self.workers.start()
+        self.assertRegex(
+            self.on_server('plan', code=3), r'(?s)\+ topic climate.*\+ login comfort.*\+ rule.*\+ query room-climate'
+        )
+        self.assertIn('runs at 2 workers', self.on_server('apply'))
+        self.assertEqual(self.running(), ['comfort', 'room-climate', 'rooms'])
+        self.edit('queries/room-climate.toml', 'strict = true', 'strict=true  # Only the layout differs.')
+        self.assertIn('equals the folder', self.plan_in_ci())
+        self.edgelog('topic', 'set', 'climate', '--retention', '99d')
+        self.edit('rules.toml', 'above = 30', 'above = 32')
+        self.assertRegex(self.plan_in_ci(), r'(?s)retention 30d instead of 99d\. This deletes.*~ rule .* above 32')
+        self.assertIn('lacks the right', self.edgelog('topic', 'set', 'climate', '--retention', '100d', user='ci', code=1))
+        self.assertIn('--yes', self.on_server('apply', code=2))
+        self.assertIn('instead of 99d', self.on_server('plan', code=3))
+        self.edgelog('user', 'add', 'ci', '--role', 'reader', '--topics', 'climate', '--replace')
+        self.assertIn('needs the role planner', self.edgelog('plan', self.pipeline, user='ci', code=1))
+
+    @pytest.mark.full
+    def test_it_removes_only_what_it_has_made_and_refuses_what_would_not_run(self):
+        self.workers.start()
+        write_text(self.pipeline / 'queries/keys.toml', KEYS)
+        write_text(self.pipeline / 'devices.csv', 'site,device,given_name,given_room\nhome,unseen,Freezer,\n')
+        with (self.pipeline / 'topics.toml').open('a') as topics:
+            topics.write('[keys]\nretention = "3d"\n')
+        with (self.pipeline / 'rules.toml').open('a') as rules:
+            rules.write('[[rule]]\ndevices = "*/TQ-1004"\nfield = "temperature_c"\nabove = 40\n')
+            rules.write('[[rule]]\ndevices = "home/"\nentry_between = "22:00-06:00"\n')
+        self.on_server('apply')
+        self.edgelog('user', 'add', 'analyst', '--role', 'reader', '--topics', 'keys')
+        self.assertIn('equals the folder', self.on_server('apply'))
+        self.on_server('pull', '--with-names', folder=self.folder / 'pulled')
+        self.assertIn('equals the folder', self.on_server('plan', folder=self.folder / 'pulled'))
+
+        for name, old, new, words in (
+            ('queries/room-climate.toml', '"15m"', '"30m"', 'count records twice'),
+            ('connect.toml', '"building"', '"billing"', 'has the connection billing'),
+            ('fleet/sites.csv', 'Europe/Amsterdam', '', 'needs a time zone at home'),
+        ):
+            good = (self.pipeline / name).read_text()
+            self.edit(name, old, new)
+            self.assertIn(words, self.on_server('apply', '--yes', '--timeout', '2s', code=2))
+            (self.pipeline / name).write_text(good)
+
+        self.edit('connect.toml', 'table = "rooms"', 'table = "absent"')
+        self.assertRegex(self.on_server('apply', code=1), 'source rooms at connect/pipeline: .*absent')
+        self.edit('connect.toml', 'table = "absent"', 'table = "rooms"')
+        for name in ('queries/keys.toml', 'rules.toml', 'logins.toml'):
+            (self.pipeline / name).unlink()
+        self.assertRegex(self.on_server('apply', '--yes'), r'(?s)- login comfort.*- rule.*- query keys')
+        self.assertEqual(self.running(), ['comfort', 'room-climate', 'rooms'])
+        self.assertEqual(self.edgelog('user', 'list', '--names').split(), ['analyst', 'connect', 'streams'])
+        self.assertIn('keys', self.edgelog('topic', 'list', '--names').split())
+
+    @pytest.mark.full
+    def test_a_missing_damaged_or_forged_definition_stops_no_job_and_starts_none(self):
+        self.workers.start()
+        write_text(self.pipeline / 'queries/keys.toml', KEYS)
+        self.on_server('apply')
+        stored = self.root / 'var/lib/edgelog-connect/pipeline/record'
+        older = stored.read_text()
+        (self.pipeline / 'queries/keys.toml').unlink()
+        self.on_server('apply', '--yes')
+        jobs, signature = self.running(), stored.read_text().partition('\n')[0]
+        forged = signature + '\n' + re.sub(r'"serial":\d+', '"serial":9000000000000', older.partition('\n')[2])
+
+        def put(value):
+            command = [
+                'kcat',
+                '-F',
+                self.security.properties,
+                '-b',
+                self.brokers,
+                '-P',
+                '-t',
+                'edgelog.pipeline',
+                '-k',
+                'definition',
+            ]
+            subprocess.run([*command, write_text(self.folder / 'value', value)], check=True, capture_output=True)
+
+        for harm, words in (
+            (lambda: put(forged), 'has not signed'),
+            (lambda: put(older), 'older'),
+            (lambda: put(older[:-40]), 'damaged'),
+            (lambda: self.edgelog('topic', 'delete', 'edgelog.pipeline', '--yes'), 'no definition'),
+        ):
+            harm()
+            for worker in self.workers.workers:
+                harness.until(lambda worker=worker, words=words: words in self.status_of(worker)['pipeline']['problem'], words)
+            self.assertEqual(self.running(), jobs)
+        for worker in self.workers.workers:
+            worker.process.kill()
+            worker.start(60)
+        harness.until(lambda: self.running() == jobs, self.running)
+        self.assertIn('not following the pipeline', self.edgelog('status', code=1))
+        self.assertIn('missing, older, damaged or forged', self.on_server('plan', code=3))
+        self.assertNotIn('query keys', self.on_server('apply'))
+        self.on_server('plan')
+
+    @pytest.mark.full
+    def test_a_servers_own_files_are_pulled_and_work_until_the_first_apply(self):
+        self.workers.start()
+        self.edgelog('topic', 'create', 'climate')
+        self.edgelog('user', 'add', 'billing', '--role', 'reader', '--topics', 'climate')
+        own = self.root / 'etc/edgelog'
+        write_text(own / 'connect.toml', '[sink.archive]\ntopics = ["climate"]\ndatabase = "sqlite:archive.db"\n')
+        write_text(own / 'streams.toml', f'queries = "{self.root}/queries"\n')
+        write_text(self.root / 'queries/keys.toml', KEYS)
+        self.workers.connect.process.stop()
+        self.workers.connect.start(60)
+        harness.until(lambda: self.running() == ['archive', 'keys'], self.running)
+        harness.until(lambda: re.search('(?s)archive.*keys', self.edgelog('worker', 'list')), 'both are announced')
+        self.assertIn('has the query keys, which the folder lacks', self.on_server('apply', code=2))
+
+        pulled = self.folder / 'pulled'
+        self.on_server('pull', folder=pulled)
+        self.assertNotIn('sqlite', (pulled / 'connect.toml').read_text())
+        self.assertIn('role = "reader"', (pulled / 'logins.toml').read_text())
+        self.assertIn('equals the folder', self.on_server('plan', folder=pulled))
+        self.on_server('apply', folder=pulled)
+        write_text(self.root / 'queries/more.toml', KEYS.replace('"keys"', '"more"'))
+        harness.until(
+            lambda: 'ignores the changed jobs' in self.status_of(self.workers.streams)['pipeline']['problem'], 'a warning'
+        )
+        self.assertEqual(self.running(), ['archive', 'keys'])
+
+    @pytest.mark.full
+    def test_a_removed_source_drops_its_replication_slot(self):
+        database = self.enterContext(Postgres())
+        database.sql((self.pipeline / 'building.sql').read_text())
+        self.workers.given_connections = write_text(self.folder / 'given/building.toml', f'database = "{database.url}"\n').parent
+        self.edit('connect.toml', 'every = "1s"', 'mode = "changes"')
+        self.workers.start()
+        self.on_server('apply')
+        self.assertEqual(len(database.sql('SELECT slot_name FROM pg_replication_slots')), 1)
+        (self.pipeline / 'connect.toml').unlink()
+        self.on_server('apply', '--yes')
+        self.assertEqual(database.sql('SELECT slot_name FROM pg_replication_slots'), [])
