@@ -20,7 +20,7 @@ FROM debian:${DEBIAN}
 COPY --from=build /src/build/package/packages.txt /tmp/packages.txt
 RUN apt-get update \
  && DEBIAN_FRONTEND=noninteractive apt-get install -y --no-install-recommends $(cat /tmp/packages.txt) \
-      ca-certificates tzdata libargon2-1 libmariadb3 mosquitto mosquitto-clients openssl python3 python3-confluent-kafka kcat curl runit nano age \
+      ca-certificates tzdata libargon2-1 libmariadb3 mosquitto mosquitto-clients openssl python3 python3-confluent-kafka python3-tomlkit kcat curl runit nano age \
  && rm -rf /var/lib/apt/lists/* /tmp/packages.txt \
  && useradd --system --uid 900 --home-dir /data edgelog \
  && install -d -o edgelog -g edgelog /data /secrets /site /for

@@ -1,53 +1,31 @@
-"""The pipeline of `./run up --pipeline FOLDER`: the mapping, the connectors and the queries in one folder.
+"""The workers of `./run up --pipeline FOLDER`, which get the folder from `edgelog apply`, as on a server.
 
-The workers run in a directory beside the log, which has a link to each of the folder's files. So a SQLite file that a
-sink creates lives as long as the log whose offsets it holds, and nothing is written into the user's folder."""
+They run in a directory beside the log. So a SQLite file that a sink creates lives as long as the log whose offsets it
+holds, and nothing is written into the user's folder."""
 
 import contextlib
+import csv
 import json
-import re
+import os
+import shutil
 import sqlite3
 import subprocess
 import time
-import tomllib
 from dataclasses import dataclass
 from pathlib import Path
 
 import logins
-from procs import Process, Trouble, get, port_answers, say, wait_until
+import pipeline_folder
+from local_lake import LocalLake
+from procs import Process, Trouble, get, port_answers, say, wait_until, write_text
 from security import Security
 
-CONNECT_PORT, STREAMS_PORT = 804, 805  # above the base port
-MAPPING, CONNECTORS, QUERIES = 'mapping.toml', 'connect.toml', 'queries'
+CONNECT_PORT, STREAMS_PORT, UNUSED_PORT = 804, 805, 806  # above the base port
 ANNOUNCED_NAME = 'pipeline'
 RESTART_SECONDS = 5
 SETTLED_SECONDS = 3  # A shorter state, such as that of a start, is not worth a line.
 HEALTHY = ('running', 'standby')
-
-
-def check_folder(folder: Path) -> None:
-    if not folder.is_dir():
-        raise Trouble(f'--pipeline: there is no folder {folder}; examples/pipeline is one to copy')
-    expected = f'{MAPPING}, {CONNECTORS}, or query files in {QUERIES}/'
-    if strays := sorted(file.name for file in folder.glob('*.toml') if file.name not in (MAPPING, CONNECTORS)):
-        say(f'--pipeline: nothing starts {", ".join(strays)}; it starts only {expected}')
-    if not ((folder / MAPPING).exists() or (folder / CONNECTORS).exists() or has_queries(folder)):
-        raise Trouble(f'--pipeline: expected {expected} in {folder}')
-
-
-def has_queries(folder: Path) -> bool:
-    return any((folder / QUERIES).glob('*.toml'))
-
-
-def topics_of_agents(folder: Path) -> list[str]:
-    """For --topics. Those that the mapping names in full exist from the start. The agent explains a file that is wrong."""
-    try:
-        mapping = tomllib.loads((folder / MAPPING).read_text(encoding='utf-8-sig'))
-        streams = {str(event.get('stream', '')) for topic in mapping['topic'] for event in topic.get('event', [])}
-    except (OSError, ValueError, LookupError, TypeError, AttributeError):
-        streams = set()
-    names = sorted(name for name in streams if re.fullmatch(r'[A-Za-z0-9._-]{1,249}', name))
-    return [*(f'{name}:3' for name in names), '*']
+EXIT_WRONG_FOLDER, EXIT_TO_BE_RESTARTED = 2, 75
 
 
 def create_database(script: Path, database: Path) -> None:
@@ -56,7 +34,7 @@ def create_database(script: Path, database: Path) -> None:
     unfinished.unlink(missing_ok=True)
     try:
         with contextlib.closing(sqlite3.connect(unfinished)) as connection:
-            connection.executescript(script.read_text(encoding='utf-8-sig'))
+            connection.executescript(script.read_text(encoding='utf-8-sig') if script.exists() else '')
             connection.commit()
             connection.execute('PRAGMA journal_mode = WAL')  # People read and edit it while connectors run.
     except (sqlite3.Error, UnicodeError) as error:
@@ -113,7 +91,7 @@ class Worker:
         child = self.process.child
         if child is None or self.process.running():
             return
-        if child.returncode >= 0:
+        if child.returncode >= 0 and child.returncode != EXIT_TO_BE_RESTARTED:
             self.process.must_run()
         if self.restart_at is None:
             say(f'{self.process.name} was killed; restarting it in {RESTART_SECONDS} s')
@@ -125,48 +103,59 @@ class Worker:
 
 class Pipeline:
     def __init__(
-        self, bin_dir: Path, folder: Path, data: Path, base_port: int, brokers: str, *, security: Security | None = None
+        self,
+        bin_dir: Path,
+        folder: Path,
+        data: Path,
+        base_port: int,
+        brokers: str,
+        *,
+        security: Security | None = None,
+        connections: Path | None = None,
+        labels: dict[str, dict[str, str]] | None = None,
+        lake: LocalLake | None = None,
     ) -> None:
-        self.folder, self.directory, self.brokers, self.security = folder, data / 'pipeline', brokers, security
+        """`labels` are those of the sites that run here. The connect worker also runs `lake`, so the folder can change it."""
+        self.bin, self.folder, self.directory, self.brokers = bin_dir, folder, data / 'pipeline', brokers
+        self.security, self.given_connections, self.labels, self.lake = security, connections, labels or {}, lake
+        self.base_port, self.logs, self.next_report = base_port, data / 'logs', 0.0
         if self.folder.resolve() == self.directory.resolve():
             raise Trouble(f'--data {data} has the pipeline where its workers keep their files; choose another --data')
-        self.next_report = 0.0
-
-        def worker(name: str, port: int, *flags: str | Path) -> Process:
-            command = [
-                'env',
-                '-C',
-                self.directory,
-                bin_dir / f'edgelog-{name}',
-                *flags,
-                '--brokers',
-                brokers,
-                '--admin',
-                f'127.0.0.1:{port}',
-                '--announce',
-                ANNOUNCED_NAME,
-                *(security.client_flags(name) if security else []),
-            ]
-            return Process(name, command, data / f'logs/{name}.log')
-
-        self.connect = self.streams = None
-        if (folder / CONNECTORS).exists():
-            port = base_port + CONNECT_PORT
-            self.connect = Worker(worker('connect', port, '--config', CONNECTORS), port, '/status', 'connectors')
-        if has_queries(folder):
-            port = base_port + STREAMS_PORT
-            self.streams = Worker(
-                worker('streams', port, '--queries', QUERIES, '--data', data / 'streams'), port, '/queries', 'queries'
+        self.connections, self.authority = self.directory / 'etc/edgelog/connections', self.directory / 'var/lib/edgelog-enrol'
+        self.is_applied = not pipeline_folder.has_own_addresses(folder)
+        follows: list[str | Path] = ['--pipeline-ca-file', self.authority / 'ca.pem']
+        self.workers: list[Worker] = []
+        if self.is_applied or (folder / 'connect.toml').exists():
+            own: list[str | Path] = ['--config', 'etc/edgelog/connect.toml', '--connections', self.connections, *follows]
+            flags = [*own, '--data', 'var/lib/edgelog-connect'] if self.is_applied else ['--config', 'connect.toml']
+            self.connect = self.add_worker('connect', CONNECT_PORT, 'connectors', flags)
+        if self.is_applied or any(folder.glob('queries/*.toml')):
+            flags = follows if self.is_applied else []
+            self.streams = self.add_worker(
+                'streams', STREAMS_PORT, 'queries', [*flags, '--queries', 'queries', '--data', data / 'streams']
             )
-        self.workers = [each for each in (self.connect, self.streams) if each]
-        self.ports = [each.port for each in self.workers]
+        self.ports = [each.port for each in self.workers] + (lake.ports[1:] if lake else [])
         self.addresses = [each.address for each in self.workers]
 
-    def prepare_directory(self) -> None:
-        self.directory.mkdir(exist_ok=True)
-        for link in self.directory.iterdir():
-            if link.is_symlink():
-                link.unlink()
+    def login(self, user: str) -> list[str | Path]:
+        return ['--brokers', self.brokers, *(self.security.client_flags(user) if self.security else [])]
+
+    def add_worker(self, name: str, offset: int, member: str, flags: list[str | Path]) -> Worker:
+        port = self.base_port + offset
+        command = ['env', '-C', self.directory, self.bin / f'edgelog-{name}', *flags, *self.login(name)]
+        command += ['--admin', f'127.0.0.1:{port}', '--announce', ANNOUNCED_NAME]
+        self.workers.append(Worker(Process(name, command, self.logs / f'{name}.log'), port, '/status', member))
+        return self.workers[-1]
+
+    def make_database(self, name: str) -> None:
+        script, database = self.folder / f'{name}.sql', self.directory / f'{name}.db'
+        if not database.exists():
+            create_database(script, database)
+        elif script.exists() and not database.is_symlink():
+            say(f'{database} exists, so {script.name} does not run again')
+
+    def link_own_files(self) -> None:
+        """For a folder whose connect.toml has addresses. The workers read its files themselves."""
         for entry in self.folder.iterdir():
             link = self.directory / entry.name
             if entry.name.endswith(('-wal', '-shm', '-journal')):
@@ -174,34 +163,74 @@ class Pipeline:
             if link.exists():
                 raise Trouble(f'both {entry} and {link} exist; remove the one that the pipeline shall not use')
             link.symlink_to(entry)
-        connectors = (self.folder / CONNECTORS).read_text(errors='replace') if self.connect else ''
+        databases = [connector.get('database') for connector in pipeline_folder.connectors_of(self.folder)]
         for script in sorted(self.folder.glob('*.sql')):
-            database = self.directory / f'{script.stem}.db'
-            if f'sqlite:{database.name}' not in connectors:
-                continue  # It may be in the dialect of another database.
-            if not database.exists():
-                create_database(script, database)
-            elif not database.is_symlink():
-                say(f'{database} exists, so {script.name} does not run again')
+            if f'sqlite:{script.stem}.db' in databases:  # Another may be in the dialect of another database.
+                self.make_database(script.stem)
 
-    def await_tables(self, connect: Worker, seconds: float) -> None:
-        """A query that starts before a table is in its topic would join its first events with nothing."""
-        until = time.monotonic() + seconds
-        while time.monotonic() < until:
-            connect.process.must_run()
-            jobs = connect.jobs()
-            if jobs and all(job['state'] != 'starting' for job in jobs if job['kind'] == 'source'):
-                return
-            time.sleep(0.1)
+    def prepare_installation(self) -> None:
+        """Gives the directory what `edgelog setup` and an operator give a server: a CA and the connections."""
+        shutil.rmtree(self.connections, ignore_errors=True)
+        if self.given_connections:
+            shutil.copytree(self.given_connections, self.connections)
+        for name in pipeline_folder.connections_of(self.folder):
+            if not (self.connections / f'{name}.toml').exists():
+                self.make_database(name)
+                write_text(self.connections / f'{name}.toml', f'database = "sqlite:{name}.db"\n')
+        write_text(self.directory / 'etc/edgelog/connect.toml', self.lake.settings(self.brokers) if self.lake else '')
+        (self.directory / 'queries').mkdir(exist_ok=True)
+        if (self.authority / 'server').exists():
+            return
+        # Only its key is used, so nothing ever listens on these ports.
+        enrol, mqtt, gateway = (str(self.base_port + UNUSED_PORT + step) for step in range(3))
+        words = ['init', '127.0.0.1', '--port', enrol, '--mqtt-port', mqtt, '--gateway-listen', f'127.0.0.1:{gateway}']
+        places = ['--dir', str(self.authority), '--mosquitto-dir', str(self.authority.with_name('edgelog-mosquitto'))]
+        done = subprocess.run([self.bin / 'edgelog-enrol', *words, *places], capture_output=True, text=True, check=False)
+        if done.returncode:
+            raise Trouble(f'cannot make a CA for the pipeline: {done.stderr.strip()}')
+
+    def write_sites(self) -> Path:
+        """Without bundles, because these sites read their mappings from the folder."""
+        columns = sorted({name for labels in self.labels.values() for name in labels})
+        with (self.directory / 'sites.csv').open('w', newline='') as file:
+            table = csv.DictWriter(file, ['agent', 'bundle', *columns])
+            table.writeheader()
+            table.writerows({'agent': agent, **labels} for agent, labels in (self.labels or {'home': {}}).items())
+        return self.directory / 'sites.csv'
+
+    def apply(self, seconds: float) -> None:
+        """A job that fails is no reason to stop: its database may come later, and supervise() reports on it."""
+        words: list[str | Path] = [
+            'apply',
+            self.folder,
+            '--root',
+            self.directory,
+            '--sites',
+            self.write_sites(),
+            '--wait',
+            f'{seconds:.0f}s',
+        ]
+        command = [self.bin / 'edgelog', *words, '--timeout', '30s', *self.login('admin'), *([] if os.isatty(0) else ['--yes'])]
+        if subprocess.run(command, stdout=2, check=False).returncode == EXIT_WRONG_FOLDER:
+            raise Trouble(f'--pipeline: {self.folder} was not applied')
 
     def start(self, seconds: float = 60) -> None:
-        self.prepare_directory()
+        self.directory.mkdir(exist_ok=True)
+        for link in self.directory.iterdir():
+            if link.is_symlink():
+                link.unlink()
+        if self.is_applied:
+            self.prepare_installation()
+        else:
+            self.link_own_files()
         for worker in self.workers:
             if self.security:
                 self.security.add_user(worker.process.name, logins.ROLES[worker.process.name], self.brokers)
+            if self.security and self.lake and worker is self.connect:
+                self.security.add_user('connect', ('--role', 'lake', '--topics', '*'), self.brokers)
             worker.start(seconds)
-            if worker is self.connect:
-                self.await_tables(worker, seconds)
+        if self.is_applied:
+            self.apply(seconds)
 
     def supervise(self) -> None:
         """Call it often. It restarts a killed worker, and says when a connector or a query stops working."""

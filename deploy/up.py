@@ -14,14 +14,13 @@ and third have the ports behind those of the first.
 With --secure, the brokers demand TLS and a login, and the other programs have only the rights of their roles. The JSON
 line then names the administrator's login: kafka_config for `edgelog --kafka-config`, kafka_properties for `kcat -F`.
 The console then asks for a login too: admin, or trial-caretaker, who may act at every site. console_logins names
-their passwords' files.
+their passwords' files. People can stay signed in, and each site has a name and a time zone.
 
 With --lake, a lake keeps climate, energy and water for ten years, as on a new server. Its ports are +802 and +803.
 
-With --pipeline FOLDER, it also starts what the folder has: mapping.toml at the sites (by default one, named home), the
-connectors of connect.toml, and the queries in queries/. They run in DATA/pipeline, where NAME.sql creates the database
-sqlite:NAME.db once. Their ports are +804 and +805, and a killed worker is restarted after 5 s.
-
+With --pipeline FOLDER, it starts both workers and runs `edgelog apply FOLDER`. The first site of fleet/sites.csv starts
+with its bundle's mapping. Each connection NAME is the SQLite file DATA/pipeline/NAME.db, which NAME.sql fills once, unless
+--connections has it. The workers' ports are +804 and +805, and a killed one is restarted after 5 s.
 With --quick, it uses the demo's unoptimised programs, so after ./run demo nothing is compiled.
 
   ./run up
@@ -44,11 +43,13 @@ from pathlib import Path
 import foreground
 import local_lake
 import local_pipeline
+import pipeline_folder
 from brokers import Brokers
 from console import CONSOLE_PORT, WATCH_PORT, Console, Watch
 from flags import BROKERS, number, words
 from procs import ROOT, Ports, Stack, Trouble, check_free, json_line, programs, say
 from security import Security
+from site_labels import label_sites, labels_of, machine_zone, zone_name
 from sites import Site
 
 TOPICS = 'door-motion:3,climate:3,other:3,events:3,*'
@@ -61,7 +62,7 @@ def arguments():
                                      formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument('--bin', help='directory of the programs; without it they are built')
     parser.add_argument('--quick', action='store_true', help="use the demo's unoptimised programs")
-    parser.add_argument('--base-port', type=number(1, 64_000), default=9092)
+    parser.add_argument('--base-port', type=number(1, 64_000), default=9092, help='the port of Kafka (default 9092)')
     parser.add_argument('--data', help='directory for what is durable; what is there is continued. Without it, a '
                         'temporary one that is removed')
     parser.add_argument('--brokers', type=words(*BROKERS), default=[],
@@ -80,7 +81,11 @@ def arguments():
                         help='topics that agents may write; NAME:PARTITIONS creates one at start, others are created '
                         f'when an agent needs them (default {TOPICS}; with --pipeline those of its mapping, and *)')
     parser.add_argument('--pipeline', type=lambda text: Path(text).absolute(), metavar='FOLDER',
-                        help='start the mapping, connectors and queries of this folder; examples/pipeline is one')
+                        help="apply this pipeline's folder; examples/pipeline is one")
+    parser.add_argument('--connections', type=lambda text: Path(text).absolute(), metavar='DIR',
+                        help="with --pipeline: a folder with a NAME.toml for each connection that is not to be SQLite")
+    parser.add_argument('--zone', type=zone_name, default=machine_zone(),
+                        help="with --secure or --pipeline: the time zone of sites that have none (default: this machine's)")
     parser.add_argument('--gateways', type=number(1, 16), default=1, help='how many gateways share the work')
     parser.add_argument('--workers', type=words(*BROKERS), default=[],
                         help='HOST:PORT,... of each edgelog-connect and edgelog-streams that the console shall show')
@@ -95,12 +100,14 @@ def arguments():
         parser.error('--secure sets up the brokers that it starts, --brokers uses others: expected one of them')
     if args.brokers and args.nodes > 1:
         parser.error('--nodes starts brokers, --brokers uses others: expected one of them')
+    if args.connections and not args.pipeline:
+        parser.error('--connections needs --pipeline')
     if args.pipeline:
-        args.sites = args.sites or ['home']
-        if not args.mapping and (args.pipeline / local_pipeline.MAPPING).exists():
-            args.mapping = args.pipeline / local_pipeline.MAPPING
+        args.sites = args.sites or list(pipeline_folder.sites_of(args.pipeline))[:1] or ['home']
+        if pipeline_folder.uses_lake(args.pipeline):
+            args.lake = args.lake or local_lake.TOPICS.split(',')
     if args.topics is None:
-        args.topics = local_pipeline.topics_of_agents(args.pipeline) if args.pipeline else TOPICS.split(',')
+        args.topics = pipeline_folder.topics_of_agents(args.pipeline, args.sites) if args.pipeline else TOPICS.split(',')
     return args
 
 
@@ -115,16 +122,18 @@ def cluster(args, bin_dir, folder, security):
     return Brokers(bin_dir, folder, folder / 'logs', args.base_port, nodes=args.nodes, security=security)
 
 
-def mapping_of(args: argparse.Namespace, folder: Path) -> Path | str:
+def mapping_of(args: argparse.Namespace, folder: Path, site: str) -> Path | str:
     """New sites use `json`. Sites that --data continues keep `plain-json`, which was the default up to 0.3."""
     if args.mapping:
         return Path(args.mapping).absolute() if Path(args.mapping).is_file() else str(args.mapping)
+    if args.pipeline and (own := pipeline_folder.mapping_of(args.pipeline, site)):
+        return own
     numbered = any('mapping = "plain-json"' in file.read_text() for file in folder.glob('*/agent.toml'))
     return 'plain-json' if numbered else 'json'
 
 
 def chosen_programs(args: argparse.Namespace) -> Path:
-    more = ['edgelog-connect'] if args.lake or args.pipeline else []
+    more = ['edgelog-connect', 'edgelog-enrol'] if args.pipeline else ['edgelog-connect'] if args.lake else []
     bin_dir: Path = programs(args.bin, *more, group='demo', preset='quick') if args.quick else programs(args.bin)
     if not args.bin and (ROOT / 'run').exists():
         say("These are the demo's unoptimised programs. Before you measure anything, leave out --quick." if args.quick else
@@ -146,7 +155,7 @@ def main():
 
     def work(folder, started):
         if args.pipeline:
-            local_pipeline.check_folder(args.pipeline)
+            pipeline_folder.check(args.pipeline)
         ports = Ports(args.base_port)  # The usual busy ports are named before the build.
         check_free([ports.mqtt, ports.gateway_admin, *([] if args.brokers else [ports.kafka, ports.broker_admin])])
         bin_dir, folder = chosen_programs(args), folder.absolute()
@@ -155,14 +164,19 @@ def main():
         stack = Stack(bin_dir, folder, args.base_port, list(dict.fromkeys([*args.agents, *args.sites])),
                       args.topics, brokers.bootstrap if brokers else ','.join(args.brokers), args.gateways,
                       security=security)
-        mapping = mapping_of(args, folder)
-        sites = [Site(stack, k, name, mapping, name, link=False) for k, name in enumerate(args.sites)]
+        mappings = {name: mapping_of(args, folder, name) for name in args.sites}
+        sites = [Site(stack, k, name, mappings[name], name, link=False) for k, name in enumerate(args.sites)]
+        given_labels = pipeline_folder.sites_of(args.pipeline) if args.pipeline else {}
+        labels = {name: labels_of(name, args.zone, given_labels.get(name, {})) for name in args.sites}
         lakes = [local_lake.LocalLake(bin_dir, folder, args.base_port, args.lake, security)] if args.lake else []
         pipelines = [local_pipeline.Pipeline(bin_dir, args.pipeline, folder, args.base_port, stack.brokers,
-                                       security=security)] if args.pipeline else []
+                                             security=security, connections=args.connections, labels=labels,
+                                             lake=lakes.pop() if pipeline_folder.uses_lake(args.pipeline) else None)
+                     ] if args.pipeline else []
         workers = [*args.workers, *(lake.address for lake in lakes), *(address for each in pipelines for address in each.addresses)]
         console = Console(bin_dir, stack.brokers, args.base_port + CONSOLE_PORT, stack.logs, workers=workers,
-                          flags=[*security.client_flags('console'), '--logins'] if security else ())
+                          flags=[*security.client_flags('console'), '--logins', '--sessions', folder / 'sessions']
+                          if security else ())
         watch = Watch(bin_dir, stack.brokers, args.base_port + WATCH_PORT, stack.logs, workers=workers,
                       flags=[*(security.client_flags('watch') if security else ()),
                              *(('--config', args.alerts) if args.alerts else ())], links=not names_console(args.alerts))
@@ -180,6 +194,8 @@ def main():
         for part in (*pipelines, *sites):
             started.callback(part.stop)
             part.start()
+        if security and not any(each.is_applied for each in pipelines):
+            label_sites(security, stack.brokers, labels)
         for lake in lakes:
             started.callback(lake.stop)
             lake.start(stack.brokers)

@@ -8,6 +8,7 @@ from pathlib import Path
 
 import machine
 import runit
+import toml_edits
 from machine import SetupError, run, say
 from server import BROKER_DATA
 from texts import ETC
@@ -52,8 +53,7 @@ def configure(wanted: str | None, *, is_new_server: bool) -> bool:
         CONFIG.with_suffix('.off').rename(CONFIG)
     line = f'folder = {json.dumps(str(folder), ensure_ascii=False)}'
     if CONFIG.exists():
-        text, found = re.subn(r'^[ \t]*folder\s*=.*', lambda _: line, CONFIG.read_text(), flags=re.M)
-        machine.edit(CONFIG, text if found else f'{line}\n{text}')
+        toml_edits.set_values(CONFIG, folder=str(folder))
     else:
         machine.create(CONFIG, settings_text(line), mode=0o644)
     return True

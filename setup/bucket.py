@@ -9,6 +9,7 @@ from pathlib import Path
 from typing import Any
 
 import machine
+import toml_edits
 from machine import Service, SetupError, say
 from texts import ETC
 
@@ -143,8 +144,7 @@ def configure_broker(remote: Remote) -> None:
         machine.replace(DROP_IN, f'[Service]\nReadWritePaths={quoted}\n', mode=0o644)
         machine.run('systemctl', 'daemon-reload')
     Service('broker').stop()  # first, so that a broker that runs always has the file's settings
-    lines = ''.join(f'{key} = {json.dumps(value, ensure_ascii=False)}\n' for key, value in values.items())
-    machine.edit(BROKER, f'{BROKER.read_text()}\n[remote]\n{lines}')
+    toml_edits.set_values(BROKER, remote=values)
 
 
 def join(invited: Remote) -> None:
@@ -164,7 +164,7 @@ def configure_gateway() -> None:
     """Call it once gateway.toml exists, and start the gateway afterwards. The operator's own choice stays."""
     if 'tiered' not in machine.read_toml(GATEWAY):
         Service('gateway').stop()
-        machine.edit(GATEWAY, f'tiered = true  # new topics keep their history in the bucket\n{GATEWAY.read_text()}')
+        toml_edits.set_values(GATEWAY, tiered=toml_edits.commented(True, 'new topics keep their history in the bucket'))
 
 
 def report() -> None:

@@ -2,7 +2,6 @@
 
 import argparse
 import os
-import re
 import shutil
 import tomllib
 from pathlib import Path
@@ -11,6 +10,7 @@ import lake
 import machine
 import runit
 import server
+import toml_edits
 import union_read
 import workers
 from machine import Service, SetupError, say
@@ -74,26 +74,29 @@ def planned_retentions(place: Place) -> dict[str, str]:
 
 def with_union_read(place: Place, text: str) -> str:
     """Returns the text of connect.toml. A lake that exists keeps its topics, its retention and its address."""
-    switch = 'union_read = true  # Charts, searches and `edgelog query` read these tables too.\n'
+    note = 'Charts, searches and `edgelog query` read these tables too.'
     own = lake.own_settings(place)
     if not own:
         planned = planned_retentions(place)
         keys = {topic: f'"{topic}"' if '.' in topic else topic for topic in planned}
         retentions = ''.join(f'tables.{keys[topic]}.retention = "{age}"\n' for topic, age in planned.items())
-        added: str = lake.tables(place, list(planned), lake.loopback_lines(), switch + retentions + keep_free_line())
+        added: str = lake.tables(
+            place, list(planned), lake.loopback_lines(), f'union_read = true  # {note}\n' + retentions + keep_free_line()
+        )
         return text + added
-    head = f'[lake.{lake.name_of(place)}]\n'
-    if 'union_read' in own or 'catalog' not in own or head not in text:
+    if 'union_read' in own or 'catalog' not in own:
         raise SetupError(
-            f'You have changed {head.strip()} in {ETC}/connect.toml, so set union_read = true there, give it a '
+            f'You have changed [lake.{lake.name_of(place)}] in {ETC}/connect.toml, so set union_read = true there, give it a '
             'catalog, and restart edgelog-connect.'
         )
-    return text.replace(head, head + switch, 1)
+    settings = toml_edits.read(ETC / 'connect.toml')
+    settings['lake'][lake.name_of(place)]['union_read'] = toml_edits.commented(True, note)
+    return str(settings.as_string())
 
 
 def turn_on(place: Place) -> None:
     config = ETC / 'connect.toml'
-    wanted = with_union_read(place, config.read_text()).replace(workers.UNUSED, '')
+    wanted = with_union_read(place, config.read_text())
     topics = ','.join(tomllib.loads(wanted)['lake'][lake.name_of(place)].get('topics', TOPICS))
     machine.run(
         'edgelog',
@@ -141,34 +144,16 @@ def make_planned(place: Place) -> None:
     plan_file().unlink()
 
 
-def without_lake(text: str, name: str) -> str:
-    """Comments behind the lake's last setting stay, since they are about what follows."""
-    head = rf'\[lake\.{re.escape(name)}[\].].*\n?'
-    comments, setting = r'(?:[ \t]*(?:#.*)?\n)*', r'[ \t]*[^\s#\[].*\n?'
-    return re.sub(rf'^{head}(?:{comments}(?:{head}|{setting}))*\n*', '', text, flags=re.M)
-
-
 def end(place: Place) -> None:
-    """Other servers' lakes announce themselves again within seconds."""
+    """Other servers' lakes announce themselves again within seconds. Setup starts the worker afterwards."""
     config, url = ETC / 'connect.toml', lake.own_settings(place).get('url')
     if url and 'connect' in workers.installed():
         Service('connect').stop()
     if (url or lake.FOLDER.exists()) and has_offers():  # A purge of the package leaves the folder and the offer.
         machine.run('edgelog', 'topic', 'delete', union_read.OFFERS_TOPIC, '--yes', '--timeout', '2m')
     if url:
-        machine.edit(config, without_lake(config.read_text(), lake.name_of(place)))
-    if config.exists() and not workers.has_connectors() and workers.UNUSED not in config.read_text():
-        machine.edit(config, workers.UNUSED + config.read_text())
-        say('edgelog-connect has no work. If you give it connectors, run `edgelog setup` again to get their alerts.')
-    if not url:
-        return
-    if workers.has_connectors():
-        Service('connect').start(workers.admin_address('connect'))
-    else:
-        workers.forget('connect')
-        if not runit.FOLDER.exists() and 'connect' in workers.installed():
-            machine.run('systemctl', 'disable', 'edgelog-connect')
-    say(f'The lake has ended. Its files stay in {url}, where nothing expires or is erased any more.')
+        machine.edit(config, toml_edits.without_table(config.read_text(), 'lake', lake.name_of(place)))
+        say(f'The lake has ended. Its files stay in {url}, where nothing expires or is erased any more.')
 
 
 def settle(place: Place, args: argparse.Namespace) -> None:

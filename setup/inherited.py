@@ -1,5 +1,5 @@
-"""What a joining server takes over from the one that invites it: nightly backups, and where alerts go. Without that,
-both would end with the last of the first machines."""
+"""What a joining server takes over from the one that invites it: nightly backups, where alerts go, and the pipeline's
+connections. Without that, they would end with the last of the first machines."""
 
 import json
 import re
@@ -10,6 +10,8 @@ from typing import Any
 import backups
 import machine
 import server
+import toml_edits
+import workers
 from machine import Service, say
 from texts import ETC
 
@@ -29,9 +31,34 @@ def files_of_destinations() -> list[dict[str, Any]]:
     ]
 
 
+def files_of_connections() -> list[dict[str, Any]]:
+    """With the secrets that they name below /etc/edgelog. Two servers would split a SQLite sink between two files."""
+    files: set[Path] = set()
+    for path in (ETC / 'connections').glob('*.toml'):
+        settings = machine.read_toml(path)
+        if not str(settings.get('database', '')).startswith('sqlite:'):
+            files |= {path, *(path.parent / str(value) for key, value in settings.items() if key.endswith('_file'))}
+    return [
+        {'path': str(file.resolve().relative_to(ETC.resolve())), 'text': file.read_text()}
+        for file in sorted(files)
+        if file.is_file() and file.resolve().is_relative_to(ETC.resolve()) and file.stat().st_size <= FILE_BYTES_MAX
+    ]
+
+
+def take_connections(files: list[dict[str, Any]]) -> None:
+    if files and 'connect' not in workers.installed():
+        say('Warning: this server takes over no connections, because it lacks the package edgelog-connect.')
+        return
+    for file in files:
+        path, group = ETC / file['path'], Service('connect').group()
+        machine.directory(path.parent, 'root', group, 0o2750)
+        machine.create(path, file['text'], group)
+
+
 def collect() -> dict[str, Any]:
     """For the bundle of an invitation."""
     settings: dict[str, Any] = {'has_declined_backups': backups.CONFIG.with_suffix('.off').exists()}
+    settings['connections'] = files_of_connections()
     if backups.CONFIG.exists():
         settings['backup'] = backups.CONFIG.read_text()
     if machine.read_toml(WATCH).get('notify') and server.has_our_logins():
@@ -47,7 +74,7 @@ def take_backups(bundle: dict[str, Any]) -> None:
     folder = Path(tomllib.loads(text).get('folder', usual))
     if folder != usual and not folder.is_dir():
         say(f'Warning: the other server backs up into {folder}, which this one lacks. Until you give --backup, it uses {usual}.')
-        text = re.sub(r'^[ \t]*folder\s*=.*', f'folder = "{usual}"', text, flags=re.M)
+        text = toml_edits.with_values(text, folder=str(usual))
     machine.create(backups.CONFIG, text, mode=0o644)
 
 
@@ -59,6 +86,7 @@ def take(bundle: dict[str, Any], backup_flag: str | None) -> None:
             backups.configure(backup_flag, is_new_server=True)
         elif not backups.CONFIG.exists():
             take_backups(bundle)
+    take_connections(bundle.get('connections', []))
     if 'watch' in bundle:
         for file in bundle['watch_files']:
             machine.create(ETC / file['path'], file['text'], Service('watch').group(), file['mode'])

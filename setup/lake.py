@@ -9,12 +9,14 @@ import shutil
 import subprocess
 import sys
 import time
+import tomllib
 from pathlib import Path
 from typing import Any
 
 import machine
 import server
 import texts
+import toml_edits
 import union_read
 import workers
 from logins import toml
@@ -24,9 +26,8 @@ from texts import ETC, Place
 PORT = 8181
 FOLDER = Path('/var/lib/edgelog-lake')
 FSTAB = Path('/etc/fstab')
-MARK = '  # `edgelog setup --lake` adds to this line'
 TOPIC_NAME = re.compile(r'[\w-][\w.-]{0,248}', re.A)
-OWN_TOPICS = re.compile(rf'^topics = .*{re.escape(MARK)}$', re.M)
+LOOPBACK_NOTE = '`edgelog setup` opens it with --lake, and in a cluster'
 
 
 def topic_names(text: str) -> list[str]:
@@ -47,7 +48,7 @@ def own_settings(place: Place) -> dict[str, Any]:
 
 
 def loopback_lines() -> str:
-    return f'listen = "127.0.0.1:{PORT}"  # `edgelog setup` opens it with --lake, and in a cluster\n'
+    return f'listen = "127.0.0.1:{PORT}"  # {LOOPBACK_NOTE}\n'
 
 
 def open_lines(place: Place) -> str:
@@ -57,7 +58,7 @@ def open_lines(place: Place) -> str:
 def tables(place: Place, topics: list[str], address_lines: str, more: str = '') -> str:
     return f"""
 [lake.{name_of(place)}]
-topics = {toml(topics)}{MARK}
+topics = {toml(topics)}
 url = {toml(FOLDER)}
 {more}
 [lake.{name_of(place)}.catalog]
@@ -98,18 +99,18 @@ def copy_certificate() -> None:
 
 
 def with_topics(place: Place, config: Path, topics: list[str]) -> str:
-    """Returns the text of connect.toml with these topics in the lake. Topics that it has already stay."""
-    text, own = config.read_text(), machine.read_toml(config).get('lake', {}).get(name_of(place))
-    if own is None:
-        return text.replace(workers.UNUSED, '') + tables(place, topics, open_lines(place))
-    if not (added := [topic for topic in topics if topic not in own.get('topics', [])]):
-        return text
-    if not OWN_TOPICS.search(text):
-        raise SetupError(
-            f'You have changed `topics` of [lake.{name_of(place)}] in {config}, so add {", ".join(added)} there '
-            'and restart edgelog-connect.'
-        )
-    return OWN_TOPICS.sub(lambda _: f'topics = {toml(own["topics"] + added)}{MARK}', text, count=1)
+    """Returns the text of connect.toml with these topics in the lake, and its catalog open. Other topics stay."""
+    if not own_settings(place):
+        return config.read_text() + tables(place, topics, open_lines(place))
+    settings = toml_edits.read(config)
+    own = settings['lake'][name_of(place)]
+    for topic in topics:
+        if topic not in own['topics']:
+            own['topics'].append(topic)
+    if loopback_lines() in config.read_text():
+        for key, value in tomllib.loads(open_lines(place)).items():
+            own['catalog'][key] = toml_edits.commented(value, 'for analysts and the other servers')
+    return str(settings.as_string())
 
 
 def give_token_to_console() -> None:
@@ -122,7 +123,7 @@ def give_token_to_console() -> None:
     )
     if config.exists() and 'lake_token_file' not in machine.read_toml(config):
         Service('console').stop()
-        machine.edit(config, f'lake_token_file = {toml(token)}\n' + config.read_text())
+        toml_edits.set_values(config, lake_token_file=str(token))
     server.start_console()
 
 
@@ -241,7 +242,7 @@ def make_lake(place: Place, topics: list[str]) -> None:
         spelt_right = [*own['topics'], 'doors'] if own.get('union_read') else []  # Such a lake waits for its topics.
         check([topic for topic in topics if topic not in spelt_right])
     if topics or (place.cluster and own_settings(place) and loopback_lines() in config.read_text()):
-        start(place, with_topics(place, config, topics).replace(loopback_lines(), open_lines(place)))
+        start(place, with_topics(place, config, topics))
     elif (ETC / 'connect/catalog.pem').exists() and (server.CA / 'server.pem').exists():
         copy_certificate()
 

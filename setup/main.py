@@ -169,7 +169,7 @@ def joined(args: argparse.Namespace, place: Place) -> Place:
     return place
 
 
-def make_server(place: Place, names: list[str], remote: bucket.Remote, *, with_lake: bool) -> None:
+def make_server(place: Place, names: list[str], remote: bucket.Remote) -> None:
     say('Starting Mosquitto and the enrolment of sites')
     server.make_site_ca(place.host, names)
     server.start_site_services()
@@ -184,7 +184,7 @@ def make_server(place: Place, names: list[str], remote: bucket.Remote, *, with_l
     server.make_gateway(place, tiered=bool(remote))
     server.make_console(place)
     server.make_watch(place)
-    workers.make_workers(place, with_lake=with_lake)
+    workers.make_workers(place)
 
 
 def report(place: Place) -> None:
@@ -199,6 +199,7 @@ def report(place: Place) -> None:
     print(f'  Sites         ports {events} and {enrolment}; add one: sudo edgelog agent invite NAME')
     if server.has_our_logins():
         print(f'  Applications  port {texts.KAFKA_PORT}, with {texts.KAFKA_CA} and a login: sudo edgelog user add --help')
+    print('  Pipeline      queries, connectors and rules from one folder: sudo edgelog apply FOLDER')
     bucket.report()
     if server.has_our_logins():
         default_lake.report(place)
@@ -263,13 +264,11 @@ def setup(args: argparse.Namespace) -> None:
             f'Warning: this server has events from before, but no CA for its broker, so it gets a new one. Give applications '
             f'the new {texts.KAFKA_CA}: they will refuse the broker until then.'
         )
-    workers.enable_restored()
-    make_server(place, args.names, remote, with_lake=bool(args.lake or args.union_read or default_lake.plan_file().exists()))
+    make_server(place, args.names, remote)
     default_lake.settle(place, args)
     lake.replace_if_lost(place)
     lake.make_lake(wanted, args.lake)
-    workers.start_enabled()
-    workers.register_all()
+    workers.start()
     backups.start(has_changed=has_new_backups or args.source is not None)
     if wanted != place:
         say('Restarting the broker as the first of a cluster')

@@ -22,11 +22,6 @@ def unit_of(name: str) -> dict[str, str]:
     return dict(re.findall(r'^(\w+)=(.*)', (UNITS / f'edgelog-{name}.service').read_text(), re.M))
 
 
-def can_reload(name: str) -> bool:
-    """Each unit that can do so uses SIGHUP."""
-    return 'ExecReload' in unit_of(name)
-
-
 def hold(name: str) -> Path:
     """This file exists from `systemctl stop` to `systemctl start`."""
     return FOLDER / f'edgelog-{name}/held'

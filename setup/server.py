@@ -18,6 +18,7 @@ import logins
 import machine
 import runit
 import texts
+import toml_edits
 from machine import Service, SetupError, create, run, say
 from texts import ADMIN_PASSWORD, ADMINS, CLUSTER_SECRET, ETC, KAFKA_CA, Place
 
@@ -284,11 +285,8 @@ def enable_audit(config: Path, login: Path) -> None:
     settings = machine.read_toml(config)
     if 'logins' not in settings and settings.get('kafka_config') == str(login):
         Service('console').stop()
-        machine.edit(
-            config,
-            'logins = true  # Personal logins; events are shown only once the audit trail has the request.\n'
-            + config.read_text(),
-        )
+        note = 'Personal logins; events are shown only once the audit trail has the request.'
+        toml_edits.set_values(config, logins=toml_edits.commented(True, note))
 
 
 def make_console(place: Place) -> None:
@@ -347,8 +345,8 @@ def replace_brokers(before: Place, after: Place) -> None:
     """In the lists that are still as setup wrote them."""
     for name in ('gateway', 'console', 'watch', 'client', 'connect', 'streams'):
         config = ETC / f'{name}.toml'
-        if config.exists() and texts.brokers_line(before) in (text := config.read_text()):
-            machine.edit(config, text.replace(texts.brokers_line(before), texts.brokers_line(after)))
+        if machine.read_toml(config).get('brokers') == before.brokers():
+            toml_edits.set_values(config, brokers=after.brokers())
 
 
 def rename(former: Place, place: Place) -> None:
@@ -356,8 +354,9 @@ def rename(former: Place, place: Place) -> None:
     say(f'Restarting the broker as {place.host}')
     replace_brokers(former, place)
     Service('broker').stop()
-    old, new = (f'={texts.endpoint(one.host, texts.KAFKA_PORT)}"' for one in (former, place))
-    machine.edit(BROKER, BROKER.read_text().replace(old, new))
+    old, new = (f'={texts.endpoint(one.host, texts.KAFKA_PORT)}' for one in (former, place))
+    listeners = machine.read_toml(BROKER)['advertised_listeners']
+    toml_edits.set_values(BROKER, advertised_listeners=[listener.replace(old, new) for listener in listeners])
     if former_host(place.host):
         raise SetupError(f'Put {place.host} into advertised_listeners in {BROKER}, and run this command again.')
 
@@ -367,5 +366,5 @@ def grow(alone: Place, grown: Place) -> None:
     replace_brokers(alone, grown)
     broker = Service('broker')
     broker.stop()  # first, so that a broker that runs always has the file's settings
-    machine.edit(BROKER, texts.cluster_lines(grown) + BROKER.read_text())
+    toml_edits.set_values(BROKER, cluster=grown.cluster, cluster_secret=str(CLUSTER_SECRET))
     broker.start(machine.read_toml(BROKER).get('admin', ''))

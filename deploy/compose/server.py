@@ -13,7 +13,6 @@ import subprocess
 import sys
 import threading
 import time
-import tomllib
 from datetime import datetime, timedelta
 from pathlib import Path
 
@@ -48,19 +47,6 @@ def link_data(name: str) -> None:
         new.rename(folder)
     if not link.is_symlink():
         link.symlink_to(folder)
-
-
-def has_work(worker: str) -> bool:
-    """A worker whose settings cannot be read is started too, so that its log says why."""
-    try:
-        settings = tomllib.loads((ETC / f'{worker}.toml').read_text())
-    except FileNotFoundError:
-        return False
-    except ValueError:
-        return True
-    if worker == 'streams':
-        return 'queries' in settings or any((ETC / 'queries').glob('*.toml'))
-    return bool({'sink', 'source', 'lake'} & settings.keys())
 
 
 def offer_systemctl() -> None:
@@ -120,7 +106,7 @@ def run_server(host: str) -> None:
         time.sleep(0.1)
     if (ETC / 'watch.toml').exists():
         with runit.without_setup():
-            for name in (*CORE, *filter(has_work, WORKERS)):
+            for name in (*CORE, *(worker for worker in WORKERS if (ETC / f'{worker}.toml').exists())):
                 control('start', name)
     threading.Thread(target=back_up_nightly, daemon=True).start()
     while not try_setup(host):

@@ -12,11 +12,8 @@ import time
 from collections.abc import Callable
 from pathlib import Path
 
-sys.path.insert(0, str(Path(__file__).resolve().parents[1]))
 sys.path.insert(0, str(Path(__file__).resolve().parents[2] / 'setup'))  # Its server.py must hide the one beside this file.
 import runit
-import workers
-from machine import SetupError
 
 VERBS = ('start', 'stop', 'restart', 'reload', 'enable', 'status', 'is-active', 'show', 'daemon-reload')
 STEADY_SECONDS = 1  # as ExecStartPost of the units
@@ -65,28 +62,27 @@ def start(name: str) -> bool:
     return runs() and not has_ended()
 
 
-def watch_workers() -> bool:
-    try:
-        workers.register_all()
-    except SetupError as error:
-        print(f"The workers' failures may raise no alert: {error}", file=sys.stderr)
-        return False
-    return True
+def reload(name: str) -> bool:
+    """A unit either has a command of its own that waits for the outcome, or only needs SIGHUP."""
+    command = runit.unit_of(name).get('ExecReload', '')
+    if not command.startswith('edgelog-'):
+        return bool(command) and sv('reload', name).startswith('ok: run:')
+    words = ['env', f'MAINPID={runit.show(name, "MainPID")}', 'chpst', '-u', runit.user_of(name), *command.split()]
+    return subprocess.run(words, cwd='/', check=False).returncode == 0
 
 
 def perform(args: argparse.Namespace, name: str) -> bool:
     match args.verb:
         case 'start':
             return start(name)
-        case 'enable':  # Each start of the container starts the services that have work.
-            started = not args.now or start(name)
-            return (name not in workers.DEFAULT_ADMINS or watch_workers()) and started
+        case 'enable':  # Each start of the container starts all services.
+            return not args.now or start(name)
         case 'stop':
             return stop(name)
         case 'restart':
             return stop(name) and start(name)
         case 'reload':
-            return runit.can_reload(name) and sv('reload', name).startswith('ok: run:')
+            return reload(name)
         case 'show':
             print(runit.show(name, args.property))
             return True

@@ -237,7 +237,7 @@ def check_workers(server, events):
         lambda: '"count":7' in server.attempt('sudo edgelog consume seventh --from start').stdout,
         server.journal,
     )
-    assert server.type('sudo grep ^workers /etc/edgelog/{client,console}.toml').count('127.0.0.1:8083') == 2
+    assert len(server.type('sudo edgelog worker list --names').split()) == 2
     server.type('sudo systemctl reload edgelog-streams edgelog-mqtt')
 
 

@@ -1,4 +1,4 @@
-"""A server in a container has both workers, and expects an answer only from those that have work."""
+"""A server that setup has made runs both workers from its first day, also with query files of its own."""
 
 import pytest
 
@@ -11,15 +11,19 @@ QUERY = 'sql = "SELECT key FROM doors"\nto = "keys"\nfrom.doors = { count = "int
 
 
 class ContainerWorkers(harness.TestCase):
-    def test_a_worker_is_watched_once_it_has_work_even_if_its_first_start_fails(self):
+    def test_a_first_query_needs_no_second_setup_and_a_wrong_edit_fails_the_reload(self):
         make_network(self)
         server = InstalledServer(self)
         server.run(f'edgelog setup {server.host}')
         self.assertNotIn('No status', server.attempt('edgelog status')[0])
+        self.assertNotIn('Warning', server.attempt('edgelog flow')[0])
         server.run('edgelog topic create doors')
-        server.path('/etc/edgelog/queries/keys.toml').write_text(QUERY)
-        server.run('chmod 644 /etc/edgelog/queries/keys.toml; sed -i "1i misspelt = 1" /etc/edgelog/streams.toml')
-        server.attempt('systemctl enable --now edgelog-streams')
-        server.run('sed -i 1d /etc/edgelog/streams.toml; systemctl restart edgelog-streams')
-        server.run('systemctl stop edgelog-streams edgelog-connect')
+        query = server.path('/etc/edgelog/queries/keys.toml')
+        query.write_text(QUERY)
+        server.run('chmod 644 /etc/edgelog/queries/keys.toml; systemctl enable --now edgelog-streams')
+        harness.until(lambda: 'keys' in server.run('edgelog worker list'), 'the query is announced')
+        query.write_text(QUERY.replace('SELECT key', 'SELECT nonsense'))
+        self.assertIn('nonsense', server.run('systemctl reload edgelog-streams', code=1))
+        query.write_text(QUERY)
+        server.run('systemctl reload edgelog-streams; systemctl stop edgelog-streams edgelog-connect')
         self.assertIn('No status from 2 workers', server.attempt('edgelog status')[0])

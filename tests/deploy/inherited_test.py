@@ -24,6 +24,7 @@ class Joining(harness.TestCase):
     def on(self, name):
         etc = self.folder / name
         (etc / 'watch').mkdir(parents=True, exist_ok=True)
+        (etc / 'connections').mkdir()
         with (
             mock.patch.multiple(inherited, ETC=etc, WATCH=etc / 'watch.toml', Service=mock.DEFAULT),
             mock.patch.object(backups, 'CONFIG', etc / 'backup.toml'),
@@ -69,3 +70,12 @@ class Joining(harness.TestCase):
         files = {'watch.toml': settings, 'hook.url': 'url', 'watch/mail': 'secret'}
         etc = self.join(files | {'watch/kafka.toml': 'own login', 'url': 'unrelated', 'backup.off': ''})
         self.assertEqual({str(file.relative_to(etc)): file.read_text() for file in etc.rglob('*') if file.is_file()}, files)
+
+    def test_connections_come_with_their_passwords_but_a_sqlite_file_stays_with_one_server(self):
+        shared = {
+            'connections/db.toml': 'database = "postgresql://db/a"\npassword_file = "db.pw"\n',
+            'connections/db.pw': 'secret',
+        }
+        with mock.patch.object(inherited.workers, 'installed', lambda: ['connect']), mock.patch.object(machine, 'directory'):
+            etc = self.join(shared | {'connections/local.toml': 'database = "sqlite:a.db"\n'})
+        self.assertEqual({f'connections/{file.name}': file.read_text() for file in (etc / 'connections').iterdir()}, shared)

@@ -16,6 +16,7 @@ from tests.support import harness
 BOOT = """
 folder=$1 programs=$2 source=$3
 umask 022
+hostname "server${EDGELOG_HOST##*.}"
 mkdir "$folder/etc" "$folder/work" "$folder/var"
 mount -t overlay -o "lowerdir=/etc,upperdir=$folder/etc,workdir=$folder/work" overlay /etc
 mount --bind "$folder/var" /var
@@ -67,6 +68,7 @@ class InstalledServer:
                 'unshare',
                 '--mount',
                 '--pid',
+                '--uts',
                 '--kill-child',
                 '--mount-proc',
                 'sh',
@@ -106,7 +108,7 @@ class InstalledServer:
     def begin(self, command):
         init = subprocess.check_output(['pgrep', '-P', str(self.process.pid)], text=True).strip()
         return subprocess.Popen(
-            ['nsenter', '-t', init, '-m', '-n', '-p', 'sh', '-ec', command.removeprefix('sudo ')],
+            ['nsenter', '-t', init, '-m', '-n', '-p', '-u', 'sh', '-ec', command.removeprefix('sudo ')],
             env=ENVIRONMENT,
             text=True,
             stdin=subprocess.DEVNULL,

@@ -23,6 +23,12 @@ def run(*args, script=ROOT / 'run', **environment):
 
 
 class Arguments(unittest.TestCase):
+    def test_the_help_of_up_names_every_flag(self):
+        flags = re.findall(r"add_argument\('(--[\w-]+)'", (ROOT / 'deploy/up.py').read_text())
+        printed = run('up', '--help').stdout
+        self.assertIn('--pipeline', flags)
+        self.assertEqual([flag for flag in flags if flag not in printed], [])
+
     def test_help_names_every_command_with_examples(self):
         general = run('--help')
         self.assertEqual(general.returncode, 0)

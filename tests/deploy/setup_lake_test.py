@@ -19,6 +19,7 @@ import lake
 import machine
 import server
 import texts
+import toml_edits
 import workers
 from procs import Process, ready
 
@@ -29,7 +30,7 @@ from tests.support import harness
 def test_ending_the_lake_keeps_the_comments_of_what_follows():
     own = '[lake.a]\n# Ours\ntopics = [\n  "water",\n]\n\n# Its catalog\n[lake.a.catalog]\nlisten = "x"  # here\n\n'
     for rest in ('', '# [sink.later]', '# Billing\n\n  # Ask first.\n[sink.b]\nurl = "y"\n', '# Other\n[lake.ab]\nurl = "z"\n'):
-        assert default_lake.without_lake(f'admin = "x"\n\n{own}{rest}', 'a') == f'admin = "x"\n\n{rest}'
+        assert toml_edits.without_table(f'admin = "x"\n\n{own}{rest}', 'lake', 'a') == f'admin = "x"\n\n{rest}'
 
 
 class SetupLake(harness.TestCase):
@@ -141,13 +142,13 @@ class SetupLake(harness.TestCase):
 
         self.set_up_lake(no_lake=True)
         self.assertIn('--union-read', self.set_up_lake())
-        self.assertEqual((self.worker.running(), workers.admin_address('connect')), (False, ''))
+        self.assertEqual((self.worker.running(), workers.has_work('connect')), (False, False))
         self.assertNotIn('in the lake', self.run_program('edgelog', 'topic', 'list'))
         self.assertTrue((self.folder / 'lake/topics/water').exists())
 
-    def test_a_new_server_without_a_lake_expects_no_worker(self):
+    def test_a_new_server_can_decline_its_lake(self):
         self.set_up_lake(is_new=True, no_lake=True)
-        self.assertEqual(workers.admin_address('connect'), '')
+        self.assertFalse(workers.has_work('connect'))
 
     def test_an_older_server_gets_union_read_only_by_its_flag(self):
         self.world.create('doors')

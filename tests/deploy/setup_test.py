@@ -64,46 +64,13 @@ class Setup(harness.TestCase):
     def settings(self, name):
         return tomllib.loads((self.folder / f'{name}.toml').read_text())
 
-    def test_workers_are_registered_and_followed_but_the_operators_own_list_stays(self):
-        def make(*names):
-            with mock.patch.multiple(workers, installed=lambda: names, configure=mock.DEFAULT):
-                workers.make_workers(self.place)
-            return [self.settings(name).get('workers') for name in ('client', 'console')]
-
-        (self.folder / 'connect.toml').write_text('')
-        (self.folder / 'streams.toml').write_text('admin = "0.0.0.0:9501"')
-        for _ in range(2):
-            self.assertEqual(make('connect'), [['127.0.0.1:8083']] * 2)
-        self.services.return_value.stop.assert_called_once()
-        self.assertEqual(make('connect', 'streams'), [['127.0.0.1:8083', '127.0.0.1:9501']] * 2)
-        self.assertEqual(make(), [None, None])
+    def test_setups_former_list_of_workers_goes_and_the_operators_own_stays(self):
+        before = server.CLIENT.read_text()
+        mark = '  # kept up to date by `edgelog setup` while this comment is here'
+        server.CLIENT.write_text(f'workers = ["127.0.0.1:8083"]{mark}\n{before}')
         (self.folder / 'console.toml').write_text('workers = ["other:8083"]\n')
-        self.assertEqual(make('connect'), [['127.0.0.1:8083'], ['other:8083']])
-        self.assertIn('add 127.0.0.1:8083 to `workers`', self.said.getvalue())
-
-    def test_a_worker_that_apt_installed_unasked_gets_no_login_and_raises_no_alert(self):
-        with (
-            mock.patch.multiple(workers, installed=lambda: ['connect'], configure=mock.DEFAULT) as patched,
-            mock.patch.object(server, 'has_our_logins', return_value=True),
-            mock.patch.object(machine, 'run', side_effect=['edgelog-connect\n', '']),
-            mock.patch('shutil.which'),
-        ):
-            for with_lake, calls in ((False, 0), (True, 1), (False, 2)):
-                workers.make_workers(self.place, with_lake=with_lake)
-                self.assertEqual(patched['configure'].call_count, calls)
-        self.assertNotIn('workers', self.settings('client'))
-
-    def test_a_worker_is_not_expected_before_it_has_got_its_planned_lake(self):
-        with (
-            mock.patch.object(workers, 'create', lambda path, text, _: path.write_text(text)),
-            mock.patch.object(server, 'make_login', return_value='[kafka]\n'),
-            mock.patch.object(machine, 'directory'),
-        ):
-            workers.configure(self.place, 'connect', gets_work=True)
-        self.assertEqual(workers.admin_address('connect'), '')
-        with (self.folder / 'connect.toml').open('a') as config:
-            config.write('[lake.server-1]\n')
-        self.assertEqual(workers.admin_address('connect'), '127.0.0.1:8083')
+        workers.remove_own_lists()
+        self.assertEqual((server.CLIENT.read_text(), self.settings('console')), (before, {'workers': ['other:8083']}))
 
     def test_a_server_that_was_set_up_by_address_takes_a_name(self):
         server.make_site_ca(ADDRESS, [])

@@ -3,6 +3,7 @@
 import os
 import shutil
 import signal
+import subprocess
 import sys
 from pathlib import Path
 
@@ -51,41 +52,52 @@ class Up(harness.TestCase):
         script.write_text(good + 'INSERT INTO nowhere VALUES (1);')
         self.assertIn('building.sql: no such table: nowhere', self.refusal('script'))
         script.write_text(good)
-        (self.pipeline / 'queries/room-climate.toml').rename(self.pipeline / 'room-climate.toml')
         with (self.pipeline / 'connect.toml').open('a') as settings:
             settings.write('tabel = "comfort"\n')
-        self.assertRegex(self.refusal('settings'), '(?s)nothing starts room-climate.toml.*connect.toml:.*tabel')
+        self.assertRegex(self.refusal('settings'), 'connect.toml:.*tabel')
         shutil.rmtree(self.pipeline)
         self.assertIn('there is no folder', self.refusal('folder'))
+
+    def test_a_copy_of_the_example_of_0_9_still_starts(self):
+        (self.pipeline / 'fleet/homes/thermiq.toml').rename(self.pipeline / 'mapping.toml')
+        shutil.rmtree(self.pipeline / 'fleet')
+        for name in ('topics', 'rules', 'logins'):
+            (self.pipeline / f'{name}.toml').unlink()
+        settings = self.pipeline / 'connect.toml'
+        settings.write_text(settings.read_text().replace('connection = "building"', 'database = "sqlite:building.db"'))
+        up = self.up('up')
+        self.await_line(up, 'Ctrl-C stops it')
+        message = '-t', 'thermiq/TQ-1002/up', '-m', '{"data":{"temp":215}}'
+        subprocess.run(['mosquitto_pub', '-h', '127.0.0.1', '-p', str(self.base + 700), '-q', '1', *message], check=True)
+        consume = 'edgelog', 'consume', 'room-climate', '--from', 'start', '--brokers', f'127.0.0.1:{self.base}'
+        harness.until(lambda: 'Bathroom' in self.call(*consume).stdout, up.tail, SECONDS)
 
     @pytest.mark.full
     def test_a_part_that_was_taken_out_of_the_folder_raises_no_alert(self):
         def workers():
-            return self.call('edgelog', 'worker', 'list', '--names', '--brokers', f'127.0.0.1:{self.base}').stdout.split()
+            return self.call('edgelog', 'worker', 'list', '--brokers', f'127.0.0.1:{self.base}').stdout
 
         up = self.up('whole')
         self.await_line(up, 'Ctrl-C stops it')
-        wait_until(lambda: workers() == ['connect/pipeline', 'streams/pipeline'], 'both are announced', SECONDS, [up])
+        self.assertIn('room-climate', workers())
         self.assertEqual(up.stop(60), 0)
         shutil.rmtree(self.pipeline / 'queries')
         self.await_line(self.up('smaller'), 'Ctrl-C stops it')
-        self.assertEqual(workers(), ['connect/pipeline'])
+        self.assertNotRegex(workers(), 'room-climate|Stopped|Shares')
 
     @pytest.mark.full
-    def test_with_logins_a_wrong_query_is_named_and_a_killed_worker_returns(self):
-        (self.pipeline / 'queries/wrong.toml').write_text(
-            'sql = "SELECT nonsense FROM climate"\nfrom.climate = {}\nto = "wrong"\n'
-        )
-        up = self.up('up', '--secure', '--lake')
-        self.await_line(up, 'query wrong is ')
-        self.assertIn('nonsense', up.log.read_text())
+    def test_with_logins_it_has_what_a_server_has_and_a_killed_worker_returns(self):
+        with (self.pipeline / 'topics.toml').open('a') as topics:
+            topics.write('lake = "400d"\n')
+        up = self.up('up', '--secure')
+        self.await_line(up, 'Ctrl-C stops it')
         login = '--brokers', f'127.0.0.1:{self.base}', '--kafka-config', self.folder / 'data/security/admin.toml'
         self.assertEqual(
             self.call('edgelog', 'query', 'SELECT count(*) AS n FROM rooms', '--table', 'rooms', *login).stdout, 'n\n4\n'
         )
-        self.await_line(up, 'sink comfort is waiting')
-        self.assertEqual(self.call('edgelog', 'topic', 'create', 'comfort', *login).returncode, 0)
-        self.await_line(up, 'sink comfort is running')
+        self.assertRegex(self.call('edgelog', 'site', 'list', *login).stdout, 'Home.*Europe/Amsterdam')
+        harness.until(lambda: 'in the lake for 400' in self.call('edgelog', 'topic', 'list', *login).stdout, up.tail, SECONDS)
+        self.assertTrue((self.folder / 'data/sessions').is_dir())
 
         children = Path(f'/proc/{up.pid}/task/{up.pid}/children').read_text().split()
         (worker,) = (

@@ -27,7 +27,9 @@ def shows(printed, expected):
 class Files(harness.TestCase):
     def test_the_page_quotes_each_file_of_settings_whole(self):
         files = {re.sub(r'(?m)^#.*\n', '', file.read_text()).strip() for file in EXAMPLE.rglob('*.toml')}
-        self.assertEqual({text.strip() for kind, text in blocks() if kind == 'toml'}, files)
+        pages = PAGE.read_text() + (harness.ROOT / 'docs/operate/apply.md').read_text()
+        self.assertLessEqual({text.strip() for kind, text in blocks() if kind == 'toml'}, files)
+        self.assertEqual([text for text in files if text not in pages], [])
 
 
 class Tutorial(manual_test.Checkout):

@@ -11,7 +11,7 @@ import time
 
 import pytest
 from local_pipeline import Pipeline
-from procs import get
+from procs import get, write_text
 
 from tests.connect.databases import Postgres
 from tests.connect.mysql_servers import MariaDb
@@ -104,16 +104,15 @@ class ExamplePipeline(harness.TestCase):
             self.database.sql(f"INSERT INTO rooms VALUES ('{site}', '{device}', '{device}', 'Alder')")
             self.rooms[f'{site}/{device}'] = device, 'Alder'
         folder = shutil.copytree(EXAMPLE, self.folder / 'example')
-        settings = folder / 'connect.toml'
-        settings.write_text(settings.read_text().replace('sqlite:building.db', self.database.url))
-
+        connection = write_text(self.folder / 'connections/building.toml', f'database = "{self.database.url}"\n')
         world = self.world = self.enterContext(Installation(self.bin, self.args.log, free_base_port()))
         world.add_gateways(['north', 'south'], ['climate:3']).start()
         world.topic('comfort', partitions=2)
         self.sites = {
-            name: world.start_site(number, name, folder / 'mapping.toml', name) for number, name in enumerate(['north', 'south'])
+            name: world.start_site(number, name, folder / 'fleet/homes/thermiq.toml', name)
+            for number, name in enumerate(['north', 'south'])
         }
-        self.pipeline = Pipeline(self.bin, folder, world.folder, world.base, world.brokers)
+        self.pipeline = Pipeline(self.bin, folder, world.folder, world.base, world.brokers, connections=connection.parent)
         world.started.callback(self.pipeline.stop)
         self.pipeline.start(SECONDS)
         self.service = world.start('service', folder / 'service.py', world.brokers)
