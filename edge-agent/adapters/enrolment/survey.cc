@@ -33,16 +33,7 @@ void add_within_limit(std::set<T>& seen, T one, Survey& survey) {
     survey.is_cut_off = survey.is_cut_off || !seen.contains(one);
 }
 
-}  // namespace
-
-void recognise_sender(std::string_view topic, std::string_view payload, Survey& survey) {
-  if (!is_followable(topic)) return;
-  if (auto device = TasmotaDevice::of_will(topic)) add_within_limit(survey.tasmotas, std::move(*device), survey);
-  if (topic.find_first_of("{}") != std::string_view::npos ||
-      fits_any({"*//*", "/bridge/state", "/sensor/*", "/binary_sensor/*"}, topic))
-    return;
-  if (const std::string_view prefix = find_shelly_prefix(topic, payload); !prefix.empty())
-    add_within_limit(survey.shelly_prefixes, std::string(prefix), survey);
+void recognise_hubs(std::string_view topic, Survey& survey) {
   const auto add = [&](SeenSender sender) { add_within_limit(survey.senders, std::move(sender), survey); };
   const auto base_before = [&](std::string_view mark, std::string_view usual) {
     const std::string_view base = topic.substr(0, topic.rfind(mark));
@@ -57,6 +48,20 @@ void recognise_sender(std::string_view topic, std::string_view payload, Survey& 
       add({"Home Assistant", announced_mapping, base_before(domain, "homeassistant"), home_assistant_advice});
   if (fits_any({"*/_CLIENTS/ZWAVE_GATEWAY-*"}, topic)) add({"Z-Wave JS UI", announced_mapping, "", zwave_advice});
   if (fits_any({"homeassistant/*/config"}, topic)) add({"devices that announce themselves", announced_mapping});
+}
+
+}  // namespace
+
+void recognise_sender(std::string_view topic, std::string_view payload, Survey& survey) {
+  if (!is_followable(topic)) return;
+  if (auto device = TasmotaDevice::of_will(topic)) add_within_limit(survey.tasmotas, std::move(*device), survey);
+  if (topic.find_first_of("{}") != std::string_view::npos ||
+      fits_any({"*//*", "/bridge/state", "/sensor/*", "/binary_sensor/*"}, topic))
+    return;
+  if (const std::string_view prefix = find_shelly_prefix(topic, payload); !prefix.empty())
+    add_within_limit(survey.shelly_prefixes, std::string(prefix), survey);
+  const auto add = [&](SeenSender sender) { add_within_limit(survey.senders, std::move(sender), survey); };
+  recognise_hubs(topic, survey);
   if (fits_any({"shellies/*", "shelly*/online"}, topic)) add({"Shelly", shelly_mapping});
   if (fits_any({"events/*/*"}, topic)) add({"JSON below events/", "json"});
 }
