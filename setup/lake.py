@@ -93,7 +93,7 @@ def check(topics: list[str], flag: str = '--lake') -> None:
 def copy_certificate() -> None:
     """The catalog notices a renewed certificate by itself."""
     for ending in ('key', 'pem'):
-        text, copy = (server.CA / f'server.{ending}').read_text(), ETC / f'lake/catalog.{ending}'
+        text, copy = (server.CA / f'server.{ending}').read_text(), ETC / f'connect/catalog.{ending}'
         if not copy.exists() or copy.read_text() != text:
             machine.replace(copy, text, copy.parent.stat().st_gid)
 

@@ -32,7 +32,7 @@ Status run_nested(const Call& outer, std::vector<std::string> words, const apply
 }
 
 Result<applying::Names> read_device_names(const std::string& path) {
-  const auto rows = read_name_sheet(path);
+  const auto rows = read_name_sheet(path, "");
   TRY(rows);
   applying::Names names;
   for (const auto& [key, row] : *rows) names[key] = {row.site, row.given};

@@ -70,10 +70,10 @@ def kafka_secrets(store: Path, out: Path, *, secured: bool) -> None:
 def lake_secrets(store: Path, out: Path) -> None:
     """The catalog has a CA of its own, because analysts should not have to trust the one that signs brokers."""
     (ca := store / 'lake').mkdir(exist_ok=True)
-    shutil.copy(certificates.make_ca(ca), out / 'lake/catalog-ca.pem')
+    shutil.copy(certificates.make_ca(ca), out / 'connect/catalog-ca.pem')
     certificates.make_server(ca, ['localhost', '127.0.0.1', 'connect'])
     for ending in ('pem', 'key'):
-        shutil.copy(ca / f'server.{ending}', out / f'lake/catalog.{ending}')
+        shutil.copy(ca / f'server.{ending}', out / f'connect/catalog.{ending}')
     for service in ('connect', 'console'):
         shutil.copy(secret(ca / 'lake.token'), out / service)
 

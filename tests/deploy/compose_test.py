@@ -287,7 +287,7 @@ class Running:
         """What the catalog lists for the token that the console shows."""
         volumes = self.folder / 'volumes'
         catalog = http.client.HTTPSConnection('127.0.0.1', self.loopback.port('connect', 8181), timeout=SECONDS,
-                                              context=ssl.create_default_context(cafile=volumes / 'secrets-lake/catalog-ca.pem'))
+                                              context=ssl.create_default_context(cafile=volumes / 'secrets-connect/catalog-ca.pem'))
         token = (volumes / 'secrets-console/lake.token').read_text().strip()
         catalog.request('GET', '/v1/namespaces/topics/tables', headers={'Authorization': f'Bearer {token}'})
         return [table['name'] for table in json.load(catalog.getresponse()).get('identifiers', [])]
