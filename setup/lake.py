@@ -24,7 +24,7 @@ from machine import Service, SetupError, say
 from texts import ETC, Place
 
 PORT = 8181
-FOLDER = Path('/var/lib/edgelog-lake')
+FOLDER = Path('/var/lib/edgelog-connect/lake')
 FSTAB = Path('/etc/fstab')
 TOPIC_NAME = re.compile(r'[\w-][\w.-]{0,248}', re.A)
 LOOPBACK_NOTE = '`edgelog setup` opens it with --lake, and in a cluster'

@@ -62,7 +62,7 @@ constexpr const char* sample = R"TOML(
 
 # [lake.buildings]                         # topics -> Iceberg tables of Parquet files, exactly once
 # topics = ["climate", "doors"]
-# url = "/var/lib/edgelog-lake"    # or "s3://acme/lake", with the next five
+# url = "/var/lib/edgelog-connect/lake"    # or "s3://acme/lake", with the next five
 # endpoint = "https://s3.example.org"      # default: Amazon's
 # region = "us-east-1"
 # credentials_file = "/run/secrets/lake"

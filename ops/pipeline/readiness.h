@@ -17,7 +17,8 @@ inline bool is_working(const ops::Job& job) { return job.state == "running" || a
 
 // It needs more time, and nothing says that it will fail.
 inline bool is_starting(const ops::Job& job) {
-  return job.state == "starting" || job.state == "assigned" || job.reason == "joining its group";
+  return job.state == "starting" || job.state == "assigned" || job.reason == "joining its group" ||
+         job.reason.find("has copied its whole table") != std::string::npos;
 }
 
 }  // namespace edgelog::pipeline

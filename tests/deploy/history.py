@@ -6,7 +6,7 @@ from collections.abc import Callable
 
 from tests.support import harness
 
-LAKE = '/var/lib/edgelog-lake'
+LAKE = '/var/lib/edgelog-connect/lake'
 PASSWORD = 'password-of-the-viewers'
 MONTHS = 12
 

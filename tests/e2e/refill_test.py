@@ -246,7 +246,7 @@ class DeadDisk(harness.TestCase):
         self.stack.stop()
 
     def test_sites_refill_the_log_the_table_and_the_lake(self):
-        self.lose_and_restore(self.root / 'var/lib/edgelog-lake', self.back_up)
+        self.lose_and_restore(self.root / 'var/lib/edgelog-connect/lake', self.back_up)
 
     def test_an_empty_server_took_events_and_the_lake_survived(self):
         self.lose_and_restore(self.folder / 'lake', self.back_up_while_the_query_is_behind, self.run_an_empty_server)

@@ -199,7 +199,7 @@ class History(Sample):
         (backup,), root = self.folder.glob('backups/*.backup'), self.folder / 'root'
         done = self.call('edgelog', 'restore', backup, '--root', root, '--node', 1, '--yes')
         self.assertEqual(done.returncode, 0, done.stdout + done.stderr)
-        for name, restored in (('broker', 'edgelog-broker'), ('lake', 'edgelog-lake')):
+        for name, restored in (('broker', 'edgelog-broker'), ('lake', 'edgelog-connect/lake')):
             shutil.rmtree(self.cloud / name)
             (root / 'var/lib' / restored).rename(self.cloud / name)
         self.check_history()

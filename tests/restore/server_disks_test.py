@@ -7,7 +7,7 @@ from tests.deploy.installed_server import InstalledServer, make_network
 from tests.support import harness
 
 pytestmark = pytest.mark.full
-LAKE = '/var/lib/edgelog-lake'
+LAKE = '/var/lib/edgelog-connect/lake'
 
 
 class Disks(harness.TestCase):
