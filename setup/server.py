@@ -230,6 +230,12 @@ def is_earlier_source(user: str) -> bool:
     return all(on_all.get(operation) for operation in ('Read', 'Write', 'Create')) and 'AlterConfigs' not in on_all
 
 
+def is_earlier_watcher(user: str) -> bool:
+    """Until 0.9, the watcher did not write the topic from which readers learn of replaced meters."""
+    rights = json.loads(run('edgelog', 'user', 'describe', user, '--json', '--timeout', '2m'))['rights']
+    return not any((right['name'], right['operation']) == ('edgelog.undone', 'Write') for right in rights)
+
+
 def make_login(place: Place, name: str) -> str:
     """Each program on each server has a user of its own. Returns its [kafka] table."""
     user, password = f'{name}-{place.node}', ETC / name / 'kafka.password'
@@ -242,6 +248,8 @@ def make_login(place: Place, name: str) -> str:
     elif name == 'connect' and is_earlier_source(user):
         run('edgelog', *logins.add_user(user, SOURCE_ROLE, password, brokers=','.join(place.brokers()), admin=CLIENT))
         say('If edgelog-connect has sources, restart it, so that their topics forget deleted rows.')
+    elif name == 'watch' and is_earlier_watcher(user):
+        run('edgelog', *logins.add_user(user, ('--role', 'watch'), password, brokers=','.join(place.brokers()), admin=CLIENT))
     return table
 
 

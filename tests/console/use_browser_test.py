@@ -23,8 +23,8 @@ def page():
         estate.add_user('manager', 'viewer', '--sites', 'north,town-hall,library', '--topics', '*')
         for site, kw in (('north', 9), ('library', 4), ('town-hall', 21)):
             campus.import_rows(site, campus.office(kw, 800, HOUR), '--total')
-        for reading in (5000, 8000):
-            estate.edgelog('produce', 'energy', '--key', 'north/retired', lines=f'{{"energy_wh":{reading}}}\n')
+        estate.send('north', *({'stream': 'energy', 'device': 'retired', 'energy_wh': wh} for wh in (5000, 8000)))
+        until(lambda: '8000' in estate.edgelog('consume', 'energy', '--key', 'north/retired', '--from', 'start'), 'it is stored')
         until(lambda: estate.api('devices', 'admin', key='north/retired')['devices'], 'the meter is listed')
         campus.leave_to_lake(campus.start_lake())
         campus.heat_rooms('manager')
