@@ -106,11 +106,11 @@ def start_lake():
     )
 
 
-def await_lake(lake, seconds=90):
-    """Waits until the lake has all of `energy`, and returns the ends of its partitions."""
-    partitions = json.loads(estate.edgelog('topic', 'describe', 'energy', '--json'))['partition_list']
+def await_lake(lake, seconds=90, topic='energy'):
+    """Waits until the lake has all of the topic, and returns the ends of its partitions."""
+    partitions = json.loads(estate.edgelog('topic', 'describe', topic, '--json'))['partition_list']
     ends = [{'index': index, 'offset': one['end']} for index, one in enumerate(partitions) if one['end']]
-    folder = estate.folder / 'lake/topics/energy/metadata'
+    folder = estate.folder / f'lake/topics/{topic}/metadata'
 
     def is_stored():
         table = json.loads((folder / f'v{(folder / "version-hint.text").read_text()}.metadata.json').read_text())
@@ -122,11 +122,11 @@ def await_lake(lake, seconds=90):
     return ends
 
 
-def leave_to_lake(lake, seconds=90):
+def leave_to_lake(lake, seconds=90, topic='energy'):
     """Does what retention does, once the lake has everything."""
-    ends = await_lake(lake, seconds)
+    ends = await_lake(lake, seconds, topic)
     with estate.log.connect('admin') as client:
-        answer = client.call('DeleteRecords', 1, topics=[{'name': 'energy', 'partitions': ends}], timeout_ms=30_000)
+        answer = client.call('DeleteRecords', 1, topics=[{'name': topic, 'partitions': ends}], timeout_ms=30_000)
     assert not any(one['error'] for one in answer['topics'][0]['partitions'])
 
 

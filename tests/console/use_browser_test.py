@@ -23,10 +23,8 @@ def page():
         estate.add_user('manager', 'viewer', '--sites', 'north,town-hall,library', '--topics', '*')
         for site, kw in (('north', 9), ('library', 4), ('town-hall', 21)):
             campus.import_rows(site, campus.office(kw, 800, HOUR), '--total')
-        estate.send('north', *({'stream': 'energy', 'device': 'retired', 'energy_wh': wh} for wh in (5000, 8000)))
-        until(lambda: '8000' in estate.edgelog('consume', 'energy', '--key', 'north/retired', '--from', 'start'), 'it is stored')
-        until(lambda: estate.api('devices', 'admin', key='north/retired')['devices'], 'the meter is listed')
-        campus.leave_to_lake(campus.start_lake())
+        estate.lake = campus.start_lake()
+        campus.leave_to_lake(estate.lake)
         campus.heat_rooms('manager')
         campus.await_import('town-hall', 'manager')
         browser = Page(estate.folder / 'profile')
@@ -112,14 +110,6 @@ def test_a_caretaker_decides_which_of_two_meters_counts(page, width):
     page.examine('decided')
 
 
-def test_a_quiet_meter_stays_listed_and_keeps_its_tab(page):
-    page.start(1400, 'admin')
-    page.tap('Sites', 'north', 'retired')
-    page.shows(r'3\skWh\s+in 1 month')
-    page.run('location.hash = "#/devices/north%2Fretired"')
-    page.shows(r'3\skWh\s+in 1 month')
-
-
 def test_a_setpoint_stands_as_steps_beside_its_temperature(page):
     for field, changes in (('setpoint_c', ((30, 21), (14, 16), (6, 21))), ('temperature_c', ((26, 20), (12, 18), (9, 17)))):
         campus.import_rows(
@@ -185,3 +175,15 @@ def test_an_imported_thermometer_has_a_chart(page):
     page.tap('Sites', 'library', 'attic')
     page.shows(r'\b10 values')
     page.examine('imported-thermometer')
+
+
+def test_a_quiet_meter_stays_listed_and_keeps_its_tab(page):
+    """It comes last, because it empties the log."""
+    estate.send('north', *({'stream': 'climate', 'device': 'retired', 'energy_wh': wh} for wh in (5000, 8000)))
+    until(lambda: '8000' in str(estate.api('devices', 'admin', key='north/retired', values=1)['devices']), 'it is listed')
+    campus.leave_to_lake(estate.lake, topic='climate')
+    page.start(1400, 'admin')
+    page.tap('Sites', 'north', 'retired')
+    page.shows(r'3\skWh\s+in 1 month')
+    page.run('location.hash = "#/devices/north%2Fretired"')
+    page.shows(r'Devices /[^]*3\skWh\s+in 1 month')
