@@ -1,6 +1,6 @@
 #include "ops/kafka/undone.h"
 
-#include "common/json/writer.h"
+#include "common/json/builder.h"
 #include "common/text/numbers.h"
 #include "common/uplink/imported.h"
 #include "ops/kafka/follower.h"
