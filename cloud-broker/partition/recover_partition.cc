@@ -414,6 +414,14 @@ Status PartitionRecovery::load_producers() {
 
 // ---- the walk
 
+namespace {
+// No checksum covers a batch's epoch. An epoch that only a batch names has no voters, so a replica that believed a
+// flipped bit would elect itself. Only data from before the markers may begin an epoch in that way.
+bool invents_epoch(const std::vector<disklog::EpochStart>& epochs, const record::BatchHeader& header) {
+  return !epochs.empty() && !epochs.back().voters.empty() && header.leader_epoch > epochs.back().epoch;
+}
+}  // namespace
+
 Status PartitionRecovery::walk_segments() {
   const Offset snapshot = log_.newest_snapshot();
   Offset from = log_.segments_.front().info.base;
@@ -497,6 +505,7 @@ Status PartitionRecovery::walk_segment(std::size_t number) {
         if (position < check_from &&
             (header.next_offset() > unchecked_end || position + header.total_bytes() > unchecked_to))
           return false;
+        if (position < check_from && invents_epoch(log_.epochs_, header)) return false;
         // A file made anew under a name that an earlier life used may come back with what that life wrote.
         if (position >= check_from && header.leader_epoch < log_.epoch_at(header.base_offset)) return false;
         if (position >= check_from && lacks_marker(header)) return false;

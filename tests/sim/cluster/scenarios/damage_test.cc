@@ -71,6 +71,20 @@ TEST_F(Damage, FoundAtAStartItIsRepairedWhileABrokerIsDown) {
   expect_whole({first, second}, 11);
 }
 
+// The checksum of a batch does not cover its leader epoch.
+TEST_F(Damage, AFlippedEpochBelowTheCheckpointMakesNoReplicaTheOnlyVoter) {
+  constexpr std::uint64_t second_byte_of_epoch = 13;
+  const LeaderEpoch before = log(third).term();
+  const std::string last = segment(third, log(third).log().segments().size() - 1);
+  third->kill(true);
+  third->disk().flip_bit(last, second_byte_of_epoch, 7);
+  third->start();
+  cluster.pass(seconds(5));
+  EXPECT_LT(log(third).term().value(), before.value() + 10);
+  write(1);
+  expect_whole({first, second, third}, 11);
+}
+
 TEST_F(Damage, ADamagedReplicaElectsNobodyWhoLacksCommittedRecords) {
   third->kill(false);
   write(2);
