@@ -87,12 +87,12 @@ export function lastMonth(row) {
 // Around the turn of a month, sites in different zones are in different ones.
 export function monthTitle(rows = []) {
   const months = [...new Set(rows.map((row) => row.month).filter(Boolean))];
-  return months.length === 1 ? titleOf(months[0]) : 'Last month';
+  return months.length === 1 ? `Use in ${titleOf(months[0])}` : 'Last month';
 }
 
-export const rankingDownload = ({ cursor: _, ...query }, month, redraw) =>
+export const rankingDownload = ({ cursor: _, ...query }, title, redraw) =>
   download(
-    `use-${month}`,
+    title.toLowerCase(),
     async (api, tell) => {
       for (;;) {
         const { csv, remaining } = await api('use-csv', query);
