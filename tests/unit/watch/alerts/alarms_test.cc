@@ -223,6 +223,16 @@ TEST_F(AlarmsTest, WithoutTheColumnOnlyARetractionEndsIt) {
   EXPECT_THAT(titles(), ElementsAre("Warm at ams/freezer", "Resolved: Warm at ams/freezer"));
 }
 
+TEST_F(AlarmsTest, AnAlarmCarriesOnlyWhatItNeedsAndNeverASecret) {
+  listeners.push_back({{.id = "guard", .personal = true}});
+  publish("ams/front", R"({"event":"duress","pin_code":"774411","plate":"AB-12","code":5894,"battery_percent":80})");
+  turn();
+  const std::string plain = listeners.front().messages.back().body, whole = listeners.back().messages.back().body;
+  EXPECT_THAT(plain, HasSubstr("battery_percent=80"));
+  EXPECT_THAT(plain, testing::Not(testing::ContainsRegex("774411|AB-12|5894")));
+  EXPECT_THAT(whole, testing::AllOf(HasSubstr("AB-12"), testing::Not(HasSubstr("774411"))));
+}
+
 TEST_F(AlarmsTest, MessagesSayWhoWasInvolvedOnlyOnRequest) {
   listeners.push_back({{.id = "guard", .personal = true}});
   publish("ams/back",

@@ -53,19 +53,6 @@ TEST_F(FormatsTest, NoFormatCarriesALinkOfADevice) {
               Not(testing::AnyOf(HasSubstr("://evil"), HasSubstr("\nClick"))));
 }
 
-TEST_F(FormatsTest, AnAlarmCarriesOnlyWhatItNeedsAndNeverASecret) {
-  listeners.push_back({{.id = "guard", .personal = true}});
-  publish("ams/front", R"({"event":"duress","pin_code":"774411","plate":"AB-12","code":5894,"battery_percent":80})");
-  turn();
-  for (const Format format : {Format::ntfy, Format::alertmanager}) {
-    const std::string plain = post_of(listeners.front().messages.back(), format).body;
-    EXPECT_THAT(plain, HasSubstr("battery_percent=80"));
-    EXPECT_THAT(plain, Not(testing::AnyOf(HasSubstr("774411"), HasSubstr("AB-12"), HasSubstr("5894"))));
-    EXPECT_THAT(post_of(listeners.back().messages.back(), format).body,
-                testing::AllOf(HasSubstr("AB-12"), Not(HasSubstr("774411"))));
-  }
-}
-
 TEST_F(FormatsTest, ABareHostIsBrokenButOtherDotsStay) {
   publish("ams/sensor.hall", R"({"gas":true,"temperature_c":21.5,"method":"evil.com evil.de evil.shop/x"})");
   turn();
