@@ -1322,6 +1322,7 @@ components:
         claimed_by: {type: array, items: {type: string}}
         lost: {type: integer, format: int64}
         gaps: {type: integer, format: int64}
+        troubled: {type: boolean, description: 'An agent has a fault that `state` does not tell.'}
         away_since_ms: {type: [integer, 'null'], format: int64}
         muted_until_ms: {type: [integer, 'null'], format: int64}
         dangers: {type: array, items: {type: string}}

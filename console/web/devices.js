@@ -318,6 +318,7 @@ function details(data, context) {
         !isJustAlarmed &&
         ownState({ ...d, alarms: [] }),
       d.state !== 'learning' && meanings[d.state] && `. ${meanings[d.state]}`,
+      !['ok', 'learning'].includes(d.state) && [' It was last heard ', ago(d.last_ms, data.now_ms), '.'],
       d.silent_keys.length > 0 && ` Nothing comes from ${d.silent_keys.join(', ')}.`,
     ),
     troubleLine(data),

@@ -81,6 +81,7 @@ const state = (s) => (hasNoAgent(s) ? status('ok', 'No agent') : stateMark(...(s
 const siteState = (s) => [
   state(s),
   s.away_since_ms && h('span', { class: 'muted' }, ' heard ', ago(s.away_since_ms, Date.now())),
+  s.troubled && h('div', {}, status('warning', 'Trouble')),
   s.gaps > 0 && h('div', {}, status('critical', s.lost ? `${plural(s.lost, 'event')} lost` : 'Events lost')),
   s.muted_until_ms && h('div', {}, mutedMark()),
 ];

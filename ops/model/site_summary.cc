@@ -2,6 +2,8 @@
 
 #include <fmt/core.h>
 
+#include "ops/model/upgrades.h"
+
 namespace edgelog::ops {
 namespace {
 
@@ -23,6 +25,12 @@ std::vector<SiteSummary> summaries_of(const Snapshot& snapshot, const std::vecto
       add_danger(site->dangers, *alarm);
     }
   return sites;
+}
+
+// What its state does not tell.
+bool has_trouble(const Agent* agent) {
+  return agent->twin() || agent->unwell() || agent->misplaced() || agent->clock_wrong() ||
+         !agent->failed_order().empty() || !failed_upgrade(*agent).empty();
 }
 
 }  // namespace
@@ -72,6 +80,7 @@ void describe(Document& out, const SiteSummary& site) {
     muted_until_ms = std::max(muted_until_ms, agent->muted_until_ms);
     if (!agent->connected()) away_ms = std::max({away_ms, agent->report->since_ms, agent->report->seen_ms});
   }
+  out.put("troubled", !site.claiming.empty() || std::ranges::any_of(site.agents, has_trouble));
   out.put("lost", lost);
   out.put("gaps", gaps);
   out.put("away_since_ms", away_ms);

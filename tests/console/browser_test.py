@@ -45,7 +45,7 @@ BUILDING = {
     'agents?label=region=west': r'utrecht\s+Region west\s+Muted\s+Trouble\s+input site: <img',
     'agents/utrecht': r'Trouble\s+· History of alerts · Muted until .*\s+input site: <img',
     'agents?text=coolsingel': r'^(?![^]*utrecht)[^]*rotterdam-hq\s+Coolsingel 40[^]*Danger: Smoke\s+1 silent',
-    'sites': r'Coolsingel 40[^]*Site rotterdam-hq\s+Danger: Smoke',
+    'sites': r'Coolsingel 40[^]*Site rotterdam-hq\s+Danger: Smoke[^]*utrecht[^]*Trouble\s+Muted',
     'sites/rotterdam-hq': r'2 open alarms[^]*Problems[^]*Rooms',
     'alerts': r'Water leak\s+Over\s+Coolsingel 40[^]*Trouble at 1 agent|Trouble at 1 agent[^]*Water leak\s+Over',
     'alerts?site=rotterdam-hq&show=open': r'^(?![^]*Water leak)[^]*Smoke\s+Danger',
@@ -158,8 +158,8 @@ class Devices(InBrowser):
         self.assertEqual((len(rows), rows[0]['card'], rows[-1]['card'], rows[-1][MARKUP]), (9001, '', str(2**70), MARKUP))
 
     def test_the_period_limits_table_and_download(self):
-        self.open('topics/doors?key=rotterdam-hq/garage&period=1&text=DENIED').shows(r'1[34] events, newest first')
-        rows = self.downloaded('doors-rotterdam-hq-garage.csv')
+        self.open('topics/doors?key=rotterdam-hq/garage-door&period=1&text=DENIED').shows(r'1[34] events, newest first')
+        rows = self.downloaded('doors-rotterdam-hq-garage-door.csv')
         self.assertIn(len(rows), (13, 14))
         self.assertEqual({(row['device'], row['result']) for row in rows}, {('garage-door', 'denied')})
 

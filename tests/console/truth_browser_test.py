@@ -291,3 +291,10 @@ def test_a_muted_device_in_alarm_with_long_names_fits_a_phone(page):
     assert page.download('alerts-Asia-Tokyo.csv')[0]['device'] == f'{LONG_NAME}, =Cold store'
     page.open('devices?show=detectors', LONG_NAME)
     assert "'=Cold store" in [row['given_room'] for row in page.download('devices-Asia-Tokyo.csv')]
+
+
+def test_a_dead_service_is_a_fault_on_every_page_that_could_show_it(page):
+    world.commit('billing', 'late', [0])
+    for view in ('', 'alerts'):
+        page.open(view, r'The service billing is not running\s+no consumer is running; 400 events unread')
+    page.open('groups?show=attention', r'1 fault in the flow[\s\S]*billing\s+No consumers')

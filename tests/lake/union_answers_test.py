@@ -69,6 +69,9 @@ class Answers(UnionTest):
         until(file.exists, 'the file is saved')
         self.assertEqual(len(file.read_text().splitlines()), 2)
         self.assertIn('are missing', page.run('return document.querySelector(".download").innerText'))
+        page.driver.get(f'{self.world.console.url}/#/topics/climate?tab=chart&from=365d')
+        page.shows('are missing[^]*1 value')
+        self.assertTrue(page.run('return document.querySelector(".plot .gap").getAttribute("d")'))
 
     def test_a_neighbours_fields_device_and_event_time_change_no_answer(self):
         world, now_ms = self.world, int(time.time() * 1000)
