@@ -19,6 +19,9 @@ constexpr Duration healthy_for = seconds(3), failing_for = seconds(20);
 struct Progress {
   std::vector<std::string> pending, faults;
   std::set<std::string> awaiting;  // the jobs that wait for input
+
+  // Empty once all is well.
+  const std::vector<std::string>& reasons() const { return faults.empty() ? pending : faults; }
 };
 
 void examine_job(const std::string& title, const Job& job, std::set<std::string>& idle, Progress& progress) {
@@ -62,11 +65,11 @@ std::vector<std::string> closing_sentences(const Workers& workers, const Progres
 }
 
 Error not_running(const Progress& progress) {
-  return {
-      Code::io,
-      fmt::format("the definition is stored, but does not run everywhere. Correct the cause and repeat this command, "
-                  "or apply the previous version:\n  {}",
-                  fmt::join(progress.faults.empty() ? progress.pending : progress.faults, "\n  "))};
+  Error error{Code::io,
+              "the definition is stored, but does not run everywhere. Correct the cause and repeat this command, or "
+              "apply the previous version:"};
+  for (const std::string& reason : progress.reasons()) error.what += "\n  " + printable(reason);
+  return error;
 }
 
 }  // namespace
@@ -79,18 +82,16 @@ Result<std::vector<std::string>> await_workers(Cluster& cluster, const Jobs& job
     TRY(cluster.retrying([&] { return cluster.refresh(); }));
     const auto workers = read_workers(cluster);
     TRY(workers);
-    Progress progress = progress_of(*workers, jobs, digest);
+    const Progress progress = progress_of(*workers, jobs, digest);
     const Instant now = io::boottime_now();
     if (progress.faults.empty()) last_faultless = now;
-    if (progress.faults.empty() && progress.pending.empty()) {
-      if (now - last_unwell >= healthy_for) return closing_sentences(*workers, progress, digest);
-      continue;
-    }
+    if (progress.reasons().empty() && now - last_unwell >= healthy_for)
+      return closing_sentences(*workers, progress, digest);
+    if (progress.reasons().empty()) continue;
     last_unwell = now;
-    for (std::string& fault : progress.faults) fault = printable(fault);
     if (now - last_faultless >= failing_for || now - began >= timeout) return not_running(progress);
     if (now < next_line) continue;
-    tell(printable("Waiting: " + (progress.faults.empty() ? progress.pending : progress.faults).front()));
+    tell(printable("Waiting: " + progress.reasons().front()));
     next_line = now + seconds(15);
   }
 }

@@ -79,28 +79,37 @@ void check_zones(const Folder& folder, const Registry& registry, const std::vect
                                            rule_title(rule), some_of(without)));
 }
 
+// An empty cell keeps what a person has entered.
+DeviceName merged_name(DeviceName given, const Devices::Named& stored) {
+  if (stored.by == author_of_files) return given;
+  if (given.name.empty()) given.name = stored.device.given.name;
+  if (given.room.empty()) given.room = stored.device.given.room;
+  return given;
+}
+
 // The plan shows no name, since it may be a person's and the output may be a CI job's log.
-void plan_names(const Names& wanted, const Devices& devices, DeviceRecords& records, Plan& plan) {
-  std::vector<std::string> changed, replaced, removed;
+void plan_given_names(const Names& wanted, const Devices& devices, DeviceRecords& records, Plan& plan) {
+  const Devices::Named unnamed{{}, author_of_files};
+  std::vector<std::string> changed, replaced;
   for (const auto& [key, device] : wanted) {
-    const auto old = devices.names.find(key);
-    const bool is_foreign = old != devices.names.end() && old->second.by != author_of_files;
-    const DeviceName before = old == devices.names.end() ? DeviceName{} : old->second.device.given;
-    DeviceName after = device.given;
-    if (is_foreign && after.name.empty()) after.name = before.name;
-    if (is_foreign && after.room.empty()) after.room = before.room;
-    if (after.name == before.name && after.room == before.room) continue;
-    (is_foreign ? replaced : changed).push_back(key);
+    const Devices::Named& stored = devices.names.contains(key) ? devices.names.at(key) : unnamed;
+    const DeviceName after = merged_name(device.given, stored);
+    if (after.name == stored.device.given.name && after.room == stored.device.given.room) continue;
+    (stored.by == author_of_files ? changed : replaced).push_back(key);
     records[std::string(name_prefix) + key] = name_row(device.site, after, author_of_files);
-  }
-  for (const auto& [key, old] : devices.names) {
-    if (old.by != author_of_files || wanted.contains(key)) continue;
-    removed.push_back(key);
-    records.try_emplace(std::string(name_prefix) + key);
   }
   if (!changed.empty()) plan.changes.push_back({.text = "names of " + some_of(changed)});
   if (!replaced.empty())
     plan.changes.push_back({.text = "names of " + some_of(replaced), .loss = "replaces what people have entered"});
+}
+
+void plan_removed_names(const Names& wanted, const Devices& devices, DeviceRecords& records, Plan& plan) {
+  std::vector<std::string> removed;
+  for (const auto& [key, stored] : devices.names) {
+    if (stored.by != author_of_files || wanted.contains(key)) continue;
+    removed.push_back(key);
+    records.try_emplace(std::string(name_prefix) + key);
+  }
   if (!removed.empty())
     plan.changes.push_back({.mark = '-',
                             .text = "names of " + some_of(removed),
@@ -126,7 +135,10 @@ Status plan_devices(const Planning& planning, const std::vector<Building>& build
   check_zones(planning.folder, devices.registry, buildings, plan);
   DeviceRecords records;
   TRY(plan_all_rules(planning.folder, devices.registry.detectors().rules, records, plan));
-  if (planning.folder.names) plan_names(*planning.folder.names, devices, records, plan);
+  if (planning.folder.names) {
+    plan_given_names(*planning.folder.names, devices, records, plan);
+    plan_removed_names(*planning.folder.names, devices, records, plan);
+  }
   if (!records.empty())
     plan.changes.push_back(
         {.make = [&cluster, all = std::move(records)] { return write_device_records(cluster, all); }});

@@ -62,15 +62,18 @@ void check_query_edits(const Jobs& before, const Jobs& after, Plan& plan) {
   }
 }
 
-void check_announced_jobs(const Workers& workers, const JobTexts& wanted, bool was_applied, Plan& plan) {
-  for (const auto* some : {&workers.reachable, &workers.absent})
-    for (const Worker& worker : *some)
-      for (const auto& [title, job] : jobs_by_title(worker))
-        if (!was_applied && worker.pipeline->digest.empty() && !wanted.contains(title))
-          plan.obstacles.push_back(
-              fmt::format("{} has the {}, which the folder lacks; add it, as `edgelog pull` does on that server, or "
-                          "remove it there first",
-                          worker.name, title));
+// The first apply ends the jobs that the workers have from their own files.
+void check_none_is_forgotten(const std::vector<Worker>& workers, const JobTexts& wanted, Plan& plan) {
+  for (const Worker& worker : workers)
+    for (const auto& [title, job] : jobs_by_title(worker))
+      if (worker.pipeline->digest.empty() && !wanted.contains(title))
+        plan.obstacles.push_back(
+            fmt::format("{} has the {}, which the folder lacks; add it, as `edgelog pull` does on that server, or "
+                        "remove it there first",
+                        worker.name, title));
+}
+
+void check_no_rivals(const Workers& workers, const JobTexts& wanted, Plan& plan) {
   for (const Worker& worker : workers.others)
     for (const auto& [title, job] : jobs_by_title(worker))
       if (wanted.contains(title))
@@ -78,36 +81,35 @@ void check_announced_jobs(const Workers& workers, const JobTexts& wanted, bool w
             fmt::format("{} has its own {}, and does not follow the pipeline; upgrade that server and run `edgelog "
                         "setup` there, or stop that worker",
                         worker.name, title));
-}
-
-void check_workers_suffice(const Workers& workers, const Jobs& jobs, Plan& plan) {
-  bool runs_queries = false;
-  std::map<std::string, std::vector<std::string>> lacking;  // workers, by connection
-  std::set<std::string> defined;
-  for (const pipeline::ConnectorText& connector : jobs.connectors) lacking[connector.connection];
-  for (const Worker& worker : workers.reachable) {
+  for (const Worker& worker : workers.reachable)
     if (worker.has_twin)
       plan.obstacles.push_back(
           fmt::format("two workers have the name {}; `edgelog status` has the remedy", worker.name));
-    runs_queries = runs_queries || worker.name.starts_with("streams/");
-    if (!worker.name.starts_with("connect/")) continue;
-    defined.insert(worker.pipeline->connections.begin(), worker.pipeline->connections.end());
-    for (auto& [connection, names] : lacking)
-      if (std::ranges::count(worker.pipeline->connections, connection) == 0) names.push_back(worker.name);
-  }
+}
+
+void check_connection(const Workers& workers, const std::string& connection, Plan& plan) {
+  std::vector<std::string> having, lacking;
+  for (const Worker& worker : workers.reachable)
+    if (worker.name.starts_with("connect/"))
+      (std::ranges::count(worker.pipeline->connections, connection) > 0 ? having : lacking).push_back(worker.name);
+  if (having.empty())
+    plan.obstacles.push_back(fmt::format("no running edgelog-connect has the connection {}; write {} on each server",
+                                         connection,
+                                         pipeline::connection_path(pipeline::connections_folder, connection)));
+  else if (!lacking.empty())
+    plan.notes.push_back(fmt::format("The connection {} is missing at {}, which cannot take its connectors over.",
+                                     connection, joined(lacking)));
+}
+
+void check_workers_suffice(const Workers& workers, const Jobs& jobs, Plan& plan) {
   const std::size_t known = plan.obstacles.size();
-  if (!jobs.queries.empty() && !runs_queries)
+  const auto runs_queries = [](const Worker& worker) { return worker.name.starts_with("streams/"); };
+  if (!jobs.queries.empty() && std::ranges::none_of(workers.reachable, runs_queries))
     plan.obstacles.emplace_back(
         "no edgelog-streams follows the pipeline; install that package, and run `sudo edgelog setup HOST`");
-  for (const auto& [connection, names] : lacking) {
-    if (!defined.contains(connection))
-      plan.obstacles.push_back(fmt::format("no running edgelog-connect has the connection {}; write {} on each server",
-                                           connection,
-                                           pipeline::connection_path(pipeline::connections_folder, connection)));
-    else if (!names.empty())
-      plan.notes.push_back(fmt::format("The connection {} is missing at {}, which cannot take its connectors over.",
-                                       connection, joined(names)));
-  }
+  std::set<std::string> connections;
+  for (const pipeline::ConnectorText& connector : jobs.connectors) connections.insert(connector.connection);
+  for (const std::string& connection : connections) check_connection(workers, connection, plan);
   plan.may_pass = plan.may_pass || plan.obstacles.size() > known;
 }
 
@@ -162,7 +164,9 @@ Status plan_jobs(const Planning& planning, const AppliedDefinition& applied, Pla
   const JobTexts after = texts_of(folder.jobs, folder.definition.files, was_applied);
   compare_jobs(std::move(before), after, plan);
   check_query_edits(jobs, folder.jobs, plan);
-  check_announced_jobs(*workers, after, was_applied, plan);
+  for (const auto* some : {&workers->reachable, &workers->absent})
+    if (!was_applied) check_none_is_forgotten(*some, after, plan);
+  check_no_rivals(*workers, after, plan);
   check_workers_suffice(*workers, folder.jobs, plan);
   compare_workers(*workers, applied, plan);
   return Ok{};

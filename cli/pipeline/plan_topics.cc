@@ -46,6 +46,15 @@ Change retention_of_results(const Planning& planning, const std::string& name, s
   return {'+', fmt::format("topic {}: retention {}", name, retention_word(ms)), make, Stage::results};
 }
 
+// The lake waits for a topic that only it names.
+void plan_absent_topic(const Planning& planning, const std::string& name, const TopicEntry& entry, Plan& plan) {
+  if (planning.folder.jobs.creates(name)) {
+    if (entry.retention_ms) plan.changes.push_back(retention_of_results(planning, name, *entry.retention_ms));
+  } else if (entry.retention_ms || entry.partitions || !planning.folder.definition.lake.contains(name)) {
+    plan.changes.push_back(topic_creation(planning, name, entry));
+  }
+}
+
 Status plan_retention(const Planning& planning, const std::string& name, std::int64_t wanted_ms, Plan& plan) {
   const auto settings = topic_settings(planning.installation.cluster, name);
   TRY(settings);
@@ -98,16 +107,12 @@ Status plan_topics(const Planning& planning, Plan& plan) {
   for (const auto& [name, entry] : planning.folder.topics) {
     const auto topic = planning.installation.cluster.topic(name);
     if (!topic && topic.error().code != Code::not_found) return topic.error();
-    if (!topic && planning.folder.jobs.creates(name)) {
-      if (entry.retention_ms) plan.changes.push_back(retention_of_results(planning, name, *entry.retention_ms));
-    } else if (!topic) {
-      // The lake waits for a topic that it alone names.
-      if (entry.retention_ms || entry.partitions || !planning.folder.definition.lake.contains(name))
-        plan.changes.push_back(topic_creation(planning, name, entry));
-    } else {
-      if (entry.retention_ms) TRY(plan_retention(planning, name, *entry.retention_ms, plan));
-      if (entry.partitions) plan_partitions(planning.hooks, *topic, *entry.partitions, plan);
+    if (!topic) {
+      plan_absent_topic(planning, name, entry, plan);
+      continue;
     }
+    if (entry.retention_ms) TRY(plan_retention(planning, name, *entry.retention_ms, plan));
+    if (entry.partitions) plan_partitions(planning.hooks, *topic, *entry.partitions, plan);
   }
   return Ok{};
 }

@@ -78,6 +78,11 @@ std::vector<PartKind> kinds_of_reporter(const Loss& loss) {
   return {PartKind::source, PartKind::sink, PartKind::lake};
 }
 
+// A script leaves the same group as a dead service. `edgelog group set` declares a service that must run.
+bool may_have_finished(const Snapshot& snapshot, const FlowPart& part, const Group& group) {
+  return part.kind == PartKind::service && group.state == "empty" && !snapshot.service_outputs.contains(group.name);
+}
+
 bool is_own_group(const Group& group) { return group.internal() || group.of_gateways || group.name == "edgelog-watch"; }
 
 class FlowSteps {
@@ -198,10 +203,7 @@ void FlowSteps::add_group(const Group& group) {
   part.group = group.name;
   if (group.lag >= 0) part.lag = group.lag;
   part.lag_ms = group.lag_ms;
-  // A script that has finished leaves such a group too. `edgelog group set` declares a service that must run.
-  const bool may_have_finished =
-      part.kind == PartKind::service && group.state == "empty" && !snapshot_.service_outputs.contains(group.name);
-  if (part.fault.empty() && !may_have_finished) part.fault = fault_of_group(group);
+  if (part.fault.empty() && !may_have_finished(snapshot_, part, group)) part.fault = fault_of_group(group);
   if (!is_job) part.detail = group.members.empty() ? "no consumers" : plural(std::ssize(group.members), "consumer");
 }
 

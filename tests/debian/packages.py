@@ -31,7 +31,7 @@ from tests.support import harness
 from tests.support.alerting import MailServer
 
 SERVER = 'log.example.org'
-INSTALL_SERVER = 'sudo apt install ./edgelog{,-broker,-connect,-gateway,-server}_*.deb'
+INSTALL_SERVER = 'sudo apt install ./edgelog{,-broker,-connect,-gateway,-server,-streams}_*.deb'
 INSTALL_SITE = 'sudo apt install ./edgelog-agent_*.deb mosquitto mosquitto-clients'
 WIPE = 'sudo apt purge "edgelog*"; sudo rm -r /var/lib/edgelog-*'
 FINGERPRINT = 'sudo find /etc/edgelog -type f -exec sha256sum {} + | sort; systemctl show -p MainPID "edgelog-*"'

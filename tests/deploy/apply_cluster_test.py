@@ -174,5 +174,24 @@ class Cluster(harness.TestCase):
         harness.until(lambda: not self.differences(traffic), lambda: self.differences(traffic)[:5], SECONDS, 2)
         print(f'{len(traffic.sent)} readings, {len(traffic.expected())} rows')
 
+    def test_all_servers_follow_the_pipeline_after_the_ca_was_replaced(self):
+        make_network(self)
+        first, *others = servers = [InstalledServer(self) for _ in range(3)]
+        first.run(f'edgelog setup {first.host} --no-lake')
+        self.join(first, *others)
+        query = write_text(
+            first.path(f'{FOLDER}/queries/keys.toml'), 'sql = "SELECT key FROM doors"\nfrom.doors = {}\nto = "keys"\n'
+        )
+        self.assertIn('Waiting for a first event: query keys', first.run(APPLY))
+        before = first.path('/etc/edgelog/sites-ca.pem').read_text()
+        printed = first.run('edgelog agent replace-ca --yes', code=3)
+        for server in others:
+            server.run(re.search(rf'{server.host}:\d+: sudo (edgelog-enrol follow-ca \S+)', printed)[1])
+        (after,) = {server.path('/etc/edgelog/sites-ca.pem').read_text() for server in servers}
+        self.assertNotEqual(after, before)
+        first.run(f'edgelog plan {FOLDER}')
+        query.write_text(query.read_text().replace('SELECT key', 'SELECT key, 1 AS one'))
+        self.assertIn('runs at 6 workers', first.run(APPLY))
+
     def has_column(self, name):
         return self.database.sql(f"SELECT 1 FROM information_schema.columns WHERE column_name = '{name}'")

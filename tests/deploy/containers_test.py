@@ -231,7 +231,7 @@ class Server(Project):
         self.up()
         self.shell('cat >>/etc/edgelog/connect.toml', stdin='[sink.doors]\ntopics = ["doors"]\ndatabase = "sqlite:doors.db"\n')
         self.shell('install -D -m 600 /dev/null /var/lib/edgelog/connect/doors.db')  # as if root had copied it there
-        self.shell('systemctl enable --now edgelog-connect; edgelog backup edgelog.backup')
+        self.shell('systemctl restart edgelog-connect; edgelog backup edgelog.backup')
         self.assertIn('Started: edgelog-connect', self.server('edgelog', 'restore', 'edgelog.backup', '--yes'))
         until(lambda: 'paused' in self.shell('curl --silent 127.0.0.1:8083/readyz', check=False), 'the sink is paused')
         self.server('edgelog', 'restore', '--take-over')

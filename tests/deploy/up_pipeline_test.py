@@ -22,7 +22,7 @@ class Up(harness.TestCase):
         self.pipeline = shutil.copytree(harness.ROOT / 'examples/pipeline', self.folder / 'my pipeline')
         self.base = free_base_port()
 
-    def up(self, name, *flags):
+    def up(self, name, *flags, applies=True):
         return self.start(
             name,
             sys.executable,
@@ -33,8 +33,7 @@ class Up(harness.TestCase):
             self.base,
             '--data',
             self.folder / 'data',
-            '--pipeline',
-            self.pipeline,
+            *(['--pipeline', self.pipeline] if applies else []),
             *flags,
         )
 
@@ -84,6 +83,13 @@ class Up(harness.TestCase):
         shutil.rmtree(self.pipeline / 'queries')
         self.await_line(self.up('smaller'), 'Ctrl-C stops it')
         self.assertNotRegex(workers(), 'room-climate|Stopped|Shares')
+
+    @pytest.mark.full
+    def test_a_secured_site_without_a_pipeline_has_a_name_and_a_zone(self):
+        up = self.up('up', '--secure', '--sites', 'old-mill', '--zone', 'Asia/Tokyo', applies=False)
+        self.await_line(up, 'Ctrl-C stops it')
+        login = '--brokers', f'127.0.0.1:{self.base}', '--kafka-config', self.folder / 'data/security/admin.toml'
+        self.assertRegex(self.call('edgelog', 'site', 'list', *login).stdout, 'Old mill.*Asia/Tokyo')
 
     @pytest.mark.full
     def test_with_logins_it_has_what_a_server_has_and_a_killed_worker_returns(self):
