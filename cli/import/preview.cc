@@ -168,7 +168,8 @@ std::vector<std::string> describe_target(const Target& target, const std::string
                     size_text(target.retention_bytes), topic));
   if (!target.queries.empty())
     lines.push_back(
-        fmt::format("Running queries skip history, which `edgelog query` reads: {}.", first_of(target.queries, 10)));
+        fmt::format("Running queries count it and raise no alarm; those with `alarm` or previous() skip it: {}.",
+                    first_of(target.queries, 10)));
   if (!target.other_groups.empty())
     lines.push_back(fmt::format("These consumer groups will read the events: {}.", first_of(target.other_groups, 10)));
   return lines;

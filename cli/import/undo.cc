@@ -72,7 +72,8 @@ Result<std::vector<std::string>> describe_undo(Cluster& cluster, const ImportRec
 
 Status hide_import(Cluster& cluster, ImportRecord record) {
   TRY(grant_undone_rights(cluster));
-  TRY(mark_undone(cluster, record.producer()));
+  const Period period = record.period();
+  TRY(mark_undone(cluster, record.producer(), {record.topic, period.first_ms, period.last_ms + 1}));
   record.undone = true;
   return write_record(cluster, record);
 }

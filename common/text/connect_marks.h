@@ -8,5 +8,7 @@ namespace edgelog::text {
 inline constexpr const char* mirror_header = "edgelog.source";
 // The metadata of the offsets that a database sink commits. They only show its lag; it resumes from its database.
 inline constexpr const char* database_sink_metadata = R"({"v":1,"position":"database"})";
+// The record with this prefix and the name of a source's topic says whether the source's first copy is complete.
+inline constexpr const char *copy_mark_topic = "edgelog.workers", *copy_mark_prefix = "copy/";
 
 }  // namespace edgelog::text

@@ -42,6 +42,7 @@ Status Changes::run() {
 Status Changes::follow() {
   while (!stop_) {
     TRY(log_.needs_comparison() && clock_() >= next_comparison_ ? compare() : step());
+    if (!log_.needs_comparison()) on_copied();
     TRY(watch_topic());
   }
   return Ok{};
@@ -160,6 +161,7 @@ Status Changes::compare() {
   if (writer_.cache() != nullptr) TRY(cache_.clear());
   TRY(comparison_.write(log_, position_, writer_.cache()));
   TRY(log_.compared(comparison_.unsure()));
+  on_copied();
   mirrored_ = false;
   // Comparisons take at most half of the time.
   next_comparison_ = clock_() + std::min(clock_() - begin, seconds(600));

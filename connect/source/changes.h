@@ -21,6 +21,9 @@ class Changes {
   // Until `stop` is set, or with the reason why it has to begin again.
   Status run();
 
+  // Called after each comparison with the table, and again and again while the topic needs none.
+  std::function<void()> on_copied = [] {};
+
  private:
   Status open();
   // The highest of our records in the topic; empty if there is none.

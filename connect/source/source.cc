@@ -66,6 +66,7 @@ Status Source::compare() {
   }
   TRY(comparison_.catch_up());
   TRY(comparison_.write(table_));
+  on_copied();
   backoff_.succeeded();
   worked_ = clock_();
   next_ = worked_ + settings_.every;

@@ -32,6 +32,9 @@ class Source {
   // reader's group.
   Status run();
 
+  // Called whenever the topic has been made equal to the table.
+  std::function<void()> on_copied = [] {};
+
  private:
   Status idle(bool leads);
   Status compare();

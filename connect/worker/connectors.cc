@@ -13,6 +13,7 @@
 #include "connect/sink/sink.h"
 #include "connect/source/changes.h"
 #include "connect/source/source.h"
+#include "connect/worker/first_copy.h"
 #include "connect/worker/kinds.h"
 #include "connect/worker/source_topic.h"
 #include "lake/writer/lake.h"
@@ -64,6 +65,8 @@ Status follow_changes(KafkaSettings kafka, const SourceConfig& config, Report& r
   }
   auto writer = KafkaWriter::open(kafka, Outbox::writer_properties());
   if (!writer) return std::move(writer).error();
+  FirstCopy first_copy(kafka, config);
+  first_copy.begin();
   if (const auto status = prepare_source_topic(**writer, kafka, config); !status)
     return Error{Code::io, status.error().what};
   // This reader never waits for new records, and its other requests queue behind a fetch.
@@ -71,7 +74,9 @@ Status follow_changes(KafkaSettings kafka, const SourceConfig& config, Report& r
   auto reader = KafkaReader::open_alone(kafka);
   if (!reader) return std::move(reader).error();
   SqliteCache cache;
-  return Changes(config.name, config.topic, **reader, **writer, log, cache, report, io::boottime_now, stop).run();
+  Changes changes(config.name, config.topic, **reader, **writer, log, cache, report, io::boottime_now, stop);
+  changes.on_copied = [&] { first_copy.complete(); };
+  return changes.run();
 }
 
 // A table that is being migrated is tried again without backoff.
@@ -90,11 +95,14 @@ Status run_source(const KafkaSettings& kafka, const SourceConfig& config, Report
   if (config.changes) return run_changes(kafka, config, report, stop);
   auto writer = KafkaWriter::open(kafka, Outbox::writer_properties());
   if (!writer) return std::move(writer).error();
+  FirstCopy first_copy(kafka, config);
+  first_copy.begin();
   TRY(prepare_source_topic(**writer, kafka, config));
   const auto table = make_table(config, report.retained_wal);
   const auto compare = [&](LogReader& reader) {
-    return Source({config.name, config.topic, config.every}, reader, **writer, *table, report, io::boottime_now, stop)
-        .run();
+    Source source({config.name, config.topic, config.every}, reader, **writer, *table, report, io::boottime_now, stop);
+    source.on_copied = [&] { first_copy.complete(); };
+    return source.run();
   };
   // In one group, a sink of the same name would compete with the source for the topic's partition. But access lists
   // may allow only that group, which earlier releases used.

@@ -107,13 +107,17 @@ void Archive::leave_to_log(std::vector<Range>& ranges) const {
 }
 
 // The lake's writer skips the same records.
+bool Cut::repeats(const refill::ReadRecord& record, const refill::LostReads::HeaderOf& header_of) const {
+  if (lost_reads.empty()) return false;
+  return lost_reads.has_returned(record.offset) || lost_reads.has(header_of(refill::refill_header)) ||
+         lost_reads.has(header_of(refill::backlog_header)) || lost_reads.repeats_by_content(record, header_of);
+}
+
 bool Archive::repeats(const EventView& event) const {
-  const refill::LostReads& lost = state_->cut(event.partition.value()).lost_reads;
-  if (lost.empty()) return false;
-  if (lost.has_returned(event.offset)) return true;
-  return lost.has(event.header(refill::refill_header)) || lost.has(event.header(refill::backlog_header)) ||
-         lost.repeats_by_content({event.offset, event.time_ms, event.key(), event.value()},
-                                 [&](const char* name) { return std::string(event.header(name)); });
+  const Cut& divided = state_->cut(event.partition.value());
+  return !divided.lost_reads.empty() &&
+         divided.repeats({event.offset, event.time_ms, event.key(), event.value()},
+                         [&](const char* name) { return std::string(event.header(name)); });
 }
 
 Result<std::vector<lake::Piece>> Archive::pieces(const lake::DataFile& file) const {

@@ -13,6 +13,9 @@ struct Cut {
   std::int64_t log_from = 0;
   std::int64_t rows_below = INT64_MAX;  // Rows below this offset count, and so do all lost rows.
   refill::LostReads lost_reads = {};
+
+  // See Archive::repeats().
+  bool repeats(const refill::ReadRecord& record, const refill::LostReads::HeaderOf& header_of) const;
 };
 
 // What a footer says of the offsets in some row groups. The bounds are inclusive.

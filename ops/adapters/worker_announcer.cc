@@ -6,7 +6,7 @@
 #include "common/base/log.h"
 #include "common/io/process.h"
 #include "common/worker/wait.h"
-#include "ops/kafka/options.h"
+#include "ops/adapters/worker_login.h"
 #include "ops/kafka/table_writer.h"
 #include "ops/kafka/workers.h"
 
@@ -28,12 +28,7 @@ const std::string& process_id() {
 }  // namespace
 
 Result<ClusterOptions> worker_login(const AnnounceOptions& options) {
-  const auto addresses = parse_addresses("brokers", fmt::format("{}", fmt::join(options.brokers, ",")));
-  if (!addresses) return addresses.error();
-  if (addresses->empty()) return Error{Code::invalid, "brokers: expected at least one"};
-  const auto security = io::read_kafka_security(options.properties);
-  if (!security) return security.error();
-  return ClusterOptions{*addresses, seconds(5), *security};
+  return worker_login(options.brokers, options.properties);
 }
 
 Status check_announced_name(const std::string& name) { return check_worker_name(name); }

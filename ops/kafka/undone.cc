@@ -30,11 +30,13 @@ Result<std::set<ProducerId>> read_undone(const ClusterOptions& login) {
   return undone;
 }
 
-Status mark_undone(Cluster& cluster, ProducerId import) {
+Status mark_undone(Cluster& cluster, ProducerId import, const ImportedPeriod& period) {
   ASSERT(uplink::is_import_producer_id(import));
   TRY(ensure_table(cluster, undone_topic));
   TableWriter writer(cluster, undone_topic);
-  writer.put(std::to_string(import.value()), R"({"v":1})");
+  json::Builder value;
+  value.integer("v", 1).text("topic", period.topic).integer("from_ms", period.from_ms).integer("to_ms", period.to_ms);
+  writer.put(std::to_string(import.value()), value.json());
   return writer.flush();
 }
 

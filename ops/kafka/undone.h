@@ -13,8 +13,13 @@ inline constexpr const char* expiry_mark_prefix = "expired/";
 // It has a connection of its own, so the caller may be in the middle of a response.
 Result<std::set<ProducerId>> read_undone(const ClusterOptions& login);
 inline Result<std::set<ProducerId>> read_undone(const Cluster& like) { return read_undone(like.options()); }
+// Running queries learn from this which results to compute again.
+struct ImportedPeriod {
+  std::string topic;
+  std::int64_t from_ms = 0, to_ms = 0;  // of the events; the second is excluded
+};
 // It may be repeated. The cluster knows all topics.
-Status mark_undone(Cluster& cluster, ProducerId import);
+Status mark_undone(Cluster& cluster, ProducerId import, const ImportedPeriod& period);
 
 // Once a topic's retention is raised, its settings no longer tell what the shorter one has deleted. So the same topic
 // keeps the time before which that may have happened. It is 0 if none was stored.

@@ -12,8 +12,6 @@ namespace edgelog::streams {
 namespace {
 
 Range overlap_of(Range one, Range other) { return {std::max(one.from, other.from), std::min(one.to, other.to)}; }
-Range hull_of(Range one, Range other) { return {std::min(one.from, other.from), std::max(one.to, other.to)}; }
-
 bool may_vary(const Expression& part) {
   if (part.form == Expression::Form::column) return !is_clock_keyword(part);
   return part.select != nullptr || (part.form == Expression::Form::call && !is_date_function(part));

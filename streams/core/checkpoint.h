@@ -32,8 +32,21 @@ struct Checkpoint {
   Millis frozen = no_time;         // earlier windows were computed from other topics, or under another name
   std::int64_t timed = 0;    // a hash of what gives this topic's records their time; 0: written before version 0.7
   std::int64_t edition = 0;  // greater than that of each topic that the query no longer reads; 0: written before 0.9
+  enum Rules : std::int64_t { unstated, lenient, strict };
+  std::int64_t rules = unstated;  // Query::strict; unstated before version 0.10
   // The records that made `dirty` are at this offset or later, and so tell which sites need the correction. -1: all do.
   std::int64_t late_from = -1;
+  // The dirty windows in this range are computed for all keys, and their results are no news; see Engine::recompute().
+  Millis redo_from = 0, redo_to = 0;
+  Millis partial = no_time;  // Earlier windows lost records while they were open, so they get no further result.
+  Millis began = 0;          // when the query first ran; 0: unknown
+
+  // For imports, and for results that another query has computed again. Both are records of the past.
+  std::int64_t imports_from = 0;  // Imports before this offset were skipped, by a version before 0.10.
+  std::int64_t past_from = -1;    // the offset of the first record of the past; -1: there was none
+  Millis past_arrived = 0;        // and its timestamp
+  Millis oldest = no_time;        // No record before that offset is older. no_time: unknown.
+  std::int64_t undone = -1;       // the next offset of edgelog.undone to obey; -1: no import has counted
 
   // For the queries that read this one's results; see core/chain.h.
   Millis done = no_time, due = no_time, ends = no_time;

@@ -34,8 +34,6 @@ bool fits_checkpoint(std::string_view site) {
          site.find_first_of("\"\\;") == std::string_view::npos;
 }
 
-Range hull_of(Range one, Range other) { return {std::min(one.from, other.from), std::max(one.to, other.to)}; }
-
 }  // namespace
 
 Doubts::Doubts(std::string_view doubts, std::string_view heard) {

@@ -124,6 +124,7 @@ void rewind(std::vector<Checkpoint>& checkpoints, const std::vector<std::int64_t
     checkpoint.first = target.first;
     checkpoint.dirty = target.dirty;
     checkpoint.late_from = -1;
+    checkpoint.undone = std::min<std::int64_t>(checkpoint.undone, 0);  // The retractions may be among the lost.
     checkpoint.done = checkpoint.due = checkpoint.ends = no_time;
     // The stretch that holds the offset stays, so the timeline's bounds err towards newer records.
     auto& stretches = checkpoint.timeline.stretches;

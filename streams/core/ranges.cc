@@ -4,6 +4,11 @@
 
 namespace edgelog::streams {
 
+Range hull_of(Range one, Range other) {
+  if (one.empty() || other.empty()) return one.empty() ? other : one;
+  return {std::min(one.from, other.from), std::max(one.to, other.to)};
+}
+
 void Ranges::add(Range range) {
   if (range.from >= range.to) return;
   const auto first = std::find_if(ranges_.begin(), ranges_.end(), [&](Range other) { return other.to >= range.from; });

@@ -11,8 +11,14 @@ namespace edgelog::streams {
 
 struct Range {
   Millis from = 0, to = 0;  // `to` is excluded
+
+  bool empty() const { return from >= to; }
+  bool has(Millis time) const { return time >= from && time < to; }
   bool operator==(const Range&) const = default;
 };
+
+// The least range that contains both.
+Range hull_of(Range one, Range other);
 
 class Ranges {
  public:

@@ -2,13 +2,23 @@
 
 #include <fmt/format.h>
 
+#include <numeric>
+
 #include "common/text/iso8601.h"
 #include "streams/query/reach.h"
 
 namespace edgelog::streams {
 
+std::uint32_t position_mark(const std::vector<std::int64_t>& offsets) {
+  return std::max(static_cast<std::uint32_t>(std::reduce(offsets.begin(), offsets.end())), 1U);
+}
+
 Correction::Correction(Evaluator& evaluator, Ranges windows, Millis empty_from, const std::string& directory)
-    : evaluator_(evaluator), query_(evaluator.query()), pending_(std::move(windows)), store_(query_, directory) {
+    : evaluator_(evaluator),
+      query_(evaluator.query()),
+      pending_(std::move(windows)),
+      directory_(directory),
+      store_(query_, directory) {
   store_.run_empty_from(empty_from);
   // An empty store has nothing to read or to keep, so this cannot fail.
   static_cast<void>(store_.drop_before(pending_.first_from(no_time).value_or(no_time)));
@@ -19,8 +29,20 @@ Status Correction::take_written(const Output& result) {
   return store_.relieve();
 }
 
-// A bad record became a dead letter when it was first read.
-Status Correction::take(const Event& event, std::int64_t origin, Millis now, std::int64_t edited) {
+// A bad record became a dead letter when it was first read, unless the query has begun in the lake.
+Status Correction::take_row(const Event& event, std::size_t source, bool started, bool is_late, bool& usable) {
+  const auto row = evaluator_.decode(event, source);
+  usable = static_cast<bool>(row);
+  if (!row && redo_.has(event.time) && rejected_++ == 0) first_rejection_ = row.error().what;
+  if (!row) return Ok{};
+  if (histories_) histories_->note_readings(*row);
+  if (row->unrelated) return Ok{};
+  const Millis pane = query_.windows.pane_of(event.time);
+  if (earlier_ && !is_late) TRY(earlier_->add(pane, *row, started));
+  return store_.add(pane, *row, started);
+}
+
+Status Correction::take(const Event& event, std::int64_t origin, Millis now, std::int64_t edited, bool is_late) {
   const bool before_edit = event.offset < edited && event.offset >= origin && event.value;
   const bool has_time = evaluator_.time_fault(event, now).empty();
   const bool started = event.time >= query_.start && event.offset >= origin;
@@ -30,30 +52,44 @@ Status Correction::take(const Event& event, std::int64_t origin, Millis now, std
     const Range reached = windows_reached(query_, source, event.time);
     if (!pending_.overlaps(reached)) continue;
     bool usable = has_time && (started || source.reads_before_start());
-    if (usable) {
-      const auto row = evaluator_.decode(event, i);
-      usable = static_cast<bool>(row);
-      if (row && !row->unrelated) TRY(store_.add(query_.windows.pane_of(event.time), *row, started));
-      if (row && histories_) histories_->note_readings(*row);
-    }
+    if (usable) TRY(take_row(event, i, started, is_late, usable));
     if (!usable && before_edit) unusable_.add({reached.from, reached.to - source.silence});
   }
+  if (earlier_) TRY(earlier_->relieve());
   return store_.relieve();
 }
 
 void Correction::allow_for(Expiry expiry, bool by_site) {
   histories_.emplace(query_, std::move(expiry));
-  if (by_site) late_.emplace();
+  if (by_site) late_.emplace().of_all.add(redo_);
+}
+
+void Correction::redo(Range windows) {
+  redo_ = windows;
+  causes_.past.add(windows);
+}
+
+void Correction::keep_to_dependent_keys(std::uint32_t late_from) {
+  late_from_ = late_from;
+  earlier_.emplace(query_, directory_).run_empty_from(store_.empty_from());
+  static_cast<void>(earlier_->drop_before(pending_.first_from(no_time).value_or(no_time)));
+}
+
+std::string Correction::unusable_records() const {
+  if (rejected_ == 0) return {};
+  return fmt::format("{} older records do not count, since the query cannot use them; the first: {}", rejected_,
+                     first_rejection_);
 }
 
 void Correction::note(const Event& event, bool is_late, const std::optional<Delivery>& delivery) {
-  if (!late_) return;
-  if (delivery) histories_->note(site_of_record(event.key), event, *delivery);
+  if (late_ && delivery) histories_->note(site_of_record(event.key), event, *delivery);
   if (!is_late || event.time < 0 || !text::is_calendar_time(event.time)) return;
   for (const Source& source : query_.sources)
     if (const Range reached = windows_reached(query_, source, event.time);
-        source.first_of_topic == event.source && pending_.overlaps(reached))
-      late_->add(evaluator_.site_changed_by(event), reached);
+        source.first_of_topic == event.source && pending_.overlaps(reached)) {
+      if (late_) late_->add(evaluator_.site_changed_by(event), reached);
+      causes_.add(event.is_past, evaluator_.site_changed_by(event), reached);
+    }
 }
 
 Ranges Correction::finish_reading() {
@@ -81,15 +117,27 @@ void Correction::report_doubt(const std::string& site, Range windows, bool is_wr
   evaluator_.outbox().doubts.push_back({windows, site});
 }
 
+// A result that has counted some of the late records already may have to return to what it was without them.
+Status Correction::note_baseline(Millis window) {
+  TRY(evaluator_.note_baseline(*earlier_, store_, window));
+  return store_.written().read(window, [&](std::string_view key, std::uint32_t basis) {
+    if (basis != 0 && static_cast<std::int32_t>(basis - late_from_) > 0)
+      store_.baseline().add({std::string(key), "unlike any result", window});
+  });
+}
+
+Status Correction::correct_whole(Millis window) {
+  if (earlier_ && !redo_.has(window)) TRY(note_baseline(window));
+  if (!late_ || late_->of_all.overlaps({window, window + 1}) || evaluator_.may_start_window(store_, window))
+    return evaluator_.correct_window(store_, window, {});
+  return evaluator_.correct_window(store_, window, [&](std::string_view key) { return late_->concerns(key, window); });
+}
+
 Status Correction::correct_sites(Millis window) {
   const Range own{window, query_.windows.next(window)};
   const bool is_complete = !histories_ || window >= histories_->expiry().complete_from;
   const bool wants_all = !late_ || late_->of_all.overlaps(own);
-  if (is_complete && (!unbridged_.contains(window) || !store_.written().has(window))) {
-    if (wants_all || evaluator_.may_start_window(store_, window)) return evaluator_.correct_window(store_, window, {});
-    return evaluator_.correct_window(store_, window,
-                                     [&](std::string_view key) { return late_->concerns(key, window); });
-  }
+  if (is_complete && (!unbridged_.contains(window) || !store_.written().has(window))) return correct_whole(window);
   if (is_complete && wants_all) report_doubt("", own, false);
   if (!late_) return Ok{};
 
@@ -131,11 +179,17 @@ Result<bool> Correction::correct_next() {
     if (const Millis written = store_.written().next_from(*window);
         late_ && written < histories_->expiry().complete_from)
       next = std::min(next, written);
+    // One whose records have all been taken back loses its results.
+    if (const Millis written = store_.written().next_from(std::max(*window, redo_.from)); redo_.has(written))
+      next = std::min(next, written);
     if (next != *window) {
       pending_.take({*window, next});
       continue;
     }
+    const std::size_t first = evaluator_.outbox().results.size();
     TRY(correct_sites(*window));
+    causes_.mark(evaluator_.outbox().results, first, *window);  // S17
+    if (earlier_) TRY(earlier_->drop_before(query_.windows.next(*window)));
     pending_.take({*window, query_.windows.next(*window)});
     TRY(store_.drop_before(query_.windows.next(*window)));
     return true;

@@ -10,10 +10,6 @@ namespace edgelog::streams {
 namespace {
 
 constexpr Millis timeline_future_max = 24 * 3'600'000;
-// One device whose clock says 1970 must not cause a result for each empty window since then.
-constexpr std::int64_t earlier_windows_max = 100'000;
-// Judging a site alone takes a pass over the whole log, which a device with a wrong year must not cause all the time.
-constexpr Millis outage_max = Millis{366} * 24 * 3'600'000;
 // A restart reads a margin again. Reading this share more keeps the list of offsets short.
 constexpr Millis needs_per_margin = 256;
 
@@ -39,8 +35,12 @@ Engine::Engine(Evaluator& evaluator, const std::vector<Checkpoint>& checkpoints,
       complete_from_(std::move(complete_from)),
       store_(query_, directory),
       open_(oldest_open(checkpoints, windows_)) {
+  for (const Checkpoint& checkpoint : checkpoints) {
+    partial_ = std::max(partial_, checkpoint.partial);
+    redo_ = hull_of(redo_, {checkpoint.redo_from, checkpoint.redo_to});
+  }
   // An empty store has nothing to read or to keep, so this cannot fail.
-  if (windows_) static_cast<void>(keep_from(std::max(open_, first_window_from(windows_, query_.start))));
+  if (windows_) static_cast<void>(keep_from(std::max({open_, partial_, first_window_from(windows_, query_.start)})));
   Millis first = end_of_time;
   for (const Checkpoint& checkpoint : checkpoints) {
     inputs_.push_back({checkpoint, checkpoint.from});
@@ -96,6 +96,16 @@ Status Engine::take(std::size_t index, const Event& event, Millis now) {
   return input.held_at != end_of_time || !fresh ? limit_backlog() : Ok{};
 }
 
+Status Engine::restore(std::size_t index, const Event& event, Millis now) {
+  Input& input = inputs_[index];
+  Arrival arrival{input, event, false, event.offset >= input.saved.origin && event.time >= query_.start};
+  if (!evaluator_.time_fault(event, now).empty()) return Ok{};
+  TRY(evaluator_.decode_for_all(event, arrival.started, arrival.fault,
+                                [&](const StoredRow& row) { return take_row(arrival, row); }));
+  if (!input.needs.empty()) input.needs.back().offset = 0;  // S1: the next start goes to the lake again.
+  return make_room();
+}
+
 // Records in time order close their windows as they come, and pausing a partition is enough for those.
 Status Engine::limit_backlog() {
   if (backlog_ == nullptr || !store_.half_full()) return Ok{};
@@ -136,23 +146,25 @@ Status Engine::take_row(Arrival& arrival, const StoredRow& row) {
   Checkpoint& saved = arrival.input.saved;
   saved.newest = std::max(saved.newest, event.time);
   saved.ahead = std::max(saved.ahead, event.time - event.timestamp);
-  if (query_.empty && arrival.fresh && arrival.started) TRY(start_earlier(windows_.first_containing(event.time)));
+  if (query_.empty && arrival.fresh && arrival.started)
+    TRY(start_earlier(windows_.first_containing(event.time), event.is_past));
+  const Millis pane = windows_.pane_of(event.time);
+  note_cause(saved, event, pane);
   if (evaluator_.uses_previous()) return take_row_once(arrival, row);
   const Range reached = windows_reached(query_, query_.sources[row.source], event.time);
-  const Millis pane = windows_.pane_of(event.time);
-  if (arrival.fresh && reached.from < open_) {
-    arrival.late = true;
-    if (dirty_.empty()) begin_late_records(arrival);
-    const auto first = mark_dirty(reached, evaluator_.site_changed_by(event));
-    if (!first) return first.error();
-    if (*first > reached.from) {
-      doubt_windows({reached.from, std::min(*first, reached.to)}, event);
-      arrival.fault =
-          "too late: the log may have deleted records of its window, or the query read other topics then; raise the "
-          "topic's retention.ms, or its min.compaction.lag.ms if it is compacted";
-    }
-  }
+  if (arrival.fresh && reached.from < open_) TRY(take_late_row(arrival, reached));
   return keep_row(arrival, row, pane, reached);
+}
+
+// A window that closes for the first time is news unless the past alone has given it rows.
+void Engine::note_cause(Checkpoint& saved, const Event& event, Millis pane) {
+  if (saved.past_from < 0 && event.is_past) {
+    saved.past_from = event.offset;
+    saved.past_arrived = event.timestamp;
+  }
+  if (saved.past_from < 0 || event.offset < saved.past_from) saved.oldest = std::min(saved.oldest, event.time);
+  if (pane < open_ || (!event.is_past && std::exchange(news_pane_, pane) == pane)) return;
+  open_causes_.add(event.is_past, "", {windows_.first_containing(pane), windows_.next(pane)});
 }
 
 // With previous(), no window is computed twice.
@@ -190,41 +202,6 @@ Status Engine::keep_row(Arrival& arrival, const StoredRow& row, Millis pane, Ran
   if (backlog_ != nullptr && !backlog_->keeps(reached.from)) return Ok{};
   has_new_rows_ = true;
   return store_.add(pane, row, arrival.started);
-}
-
-// With `empty`, windows run from the first record on, and that record may come late.
-Status Engine::start_earlier(Millis window) {
-  const Millis first = store_.empty_from();
-  if (window >= first || first == end_of_time || windows_.count(window, first) > earlier_windows_max) return Ok{};
-  store_.run_empty_from(window);
-  if (window >= open_ || evaluator_.uses_previous()) return Ok{};
-  for (Input& input : inputs_) input.saved.late_from = -1;
-  TRY(mark_dirty({window, first}, ""));
-  return Ok{};
-}
-
-void Engine::begin_late_records(const Arrival& first) {
-  for (Input& input : inputs_) input.saved.late_from = std::max(input.position, input.saved.offset);
-  first.input.saved.late_from = first.event.offset;
-}
-
-void Engine::put_back(const Ranges& windows, const std::vector<std::int64_t>& late_from) {
-  dirty_.add(windows);
-  for (std::size_t i = 0; i < inputs_.size(); ++i)
-    inputs_[i].saved.late_from = std::min(inputs_[i].saved.late_from, late_from[i]);
-}
-
-// Returns the first of the windows that can still be computed. For a single site, only the correction can tell that.
-Result<Millis> Engine::mark_dirty(Range windows, std::string_view site) {
-  if (windows.to > kept_from_) late_sites_.add(site, {windows.from, std::min(windows.to, open_)});
-  if (windows.from < kept_from_) {
-    const auto complete_from = complete_from_();
-    if (!complete_from) return complete_from.error();
-    if (site.empty() || windows.from < *complete_from - outage_max)
-      windows.from = std::clamp(windows_.first_from(*complete_from), windows.from, kept_from_);
-  }
-  dirty_.add({windows.from, std::min(windows.to, open_)});
-  return windows.from;
 }
 
 Status Engine::drop_oldest_closed() {
@@ -288,7 +265,7 @@ Result<bool> Engine::close_next() {
   TRY(skip_deleted_windows(first_unfinished));
   if (query_.empty && open_ == no_time)
     store_.run_empty_from(std::min(store_.next_with_rows(no_time), windows_.first_containing(event_time())));
-  const Millis next = store_.next_to_run(open_);
+  const Millis next = store_.next_to_run(std::max(open_, partial_));  // S16
   if (next >= first_unfinished) {
     if (open_ != no_time || query_.empty) TRY(open_from(first_unfinished));
     done_ = std::max(done_, first_unfinished);
@@ -296,7 +273,9 @@ Result<bool> Engine::close_next() {
     return false;
   }
 
+  const std::size_t first = evaluator_.outbox().results.size();
   TRY(evaluator_.run_window(store_, next));
+  open_causes_.mark(evaluator_.outbox().results, first, next);
   TRY(open_from(windows_.next(next)));
   TRY(make_room());
   return true;
@@ -322,11 +301,15 @@ Result<bool> Engine::correct_next() {
     KeyFilter only;
     if (evaluator_.locality() != Locality::fleet && !evaluator_.may_start_window(store_, *window))
       only = [&](std::string_view key) { return late_sites_.concerns(key, *window); };
+    const std::size_t first = evaluator_.outbox().results.size();
     TRY(evaluator_.correct_window(store_, *window, only));
+    late_causes_.mark(evaluator_.outbox().results, first, *window);
     TRY(make_room());
     return true;
   }
   late_sites_ = {};
+  late_causes_ = {};
+  store_.windows_with_baseline().clear();
   return false;
 }
 
@@ -339,12 +322,14 @@ Result<bool> Engine::preview_next() {
     previewed_until_ = newest;
     next_preview_ = no_time;
   }
-  const Millis window = store_.next_to_run(std::max(next_preview_, open_));
+  const Millis window = store_.next_to_run(std::max({next_preview_, open_, partial_}));
   next_preview_ = window > previewed_until_ ? end_of_time : windows_.next(window);
   if (window > previewed_until_) return false;
   Millis known_until = no_time;
   for (const Input& input : inputs_) known_until = std::max(known_until, input.time + 1);
+  const std::size_t first = evaluator_.outbox().results.size();
   TRY(evaluator_.run_early(store_, window, std::min(known_until, end_of_time - 1)));
+  open_causes_.mark(evaluator_.outbox().results, first, window);
   TRY(make_room());
   return true;
 }
@@ -352,6 +337,8 @@ Result<bool> Engine::preview_next() {
 Status Engine::open_from(Millis window) {
   if (window <= open_) return Ok{};
   open_ = window;
+  open_causes_.past.take({no_time, window});
+  open_causes_.news.of_all.take({no_time, window});
   for (Input& input : inputs_) {
     input.saved.open = std::max(input.saved.open, window);
     input.saved.closed_at = std::max(input.saved.closed_at, input.position);
@@ -371,6 +358,8 @@ Checkpoint Engine::checkpoint(std::size_t index) const {
   checkpoint.offset = std::max(checkpoint.offset, input.position);
   checkpoint.from = input.needs.empty() ? input.position : input.needs.front().offset;  // S1
   checkpoint.dirty = dirty_;
+  checkpoint.redo_from = redo_.from;
+  checkpoint.redo_to = redo_.to;
   checkpoint.first = store_.empty_from() == end_of_time ? no_time : store_.empty_from();
   return checkpoint;
 }

@@ -13,6 +13,9 @@
 
 namespace edgelog::streams {
 
+// One device whose clock says 1970 must not cause a result for each empty window since then.
+inline constexpr std::int64_t earlier_windows_max = 100'000;
+
 class Engine {
  public:
   // Gives the time from which the log still has every record that a window needs.
@@ -29,6 +32,8 @@ class Engine {
   void read_in_passes(Backlog& backlog);
 
   Status take(std::size_t input, const Event& event, Millis now);
+  // Before the first take(): a record that the log has deleted, from the lake. They may come in any order.
+  Status restore(std::size_t input, const Event& event, Millis now);
   // Nothing is left to take before `offset`.
   void reach(std::size_t input, std::int64_t offset);
   // Everything is taken that the partition had at `time`.
@@ -44,6 +49,16 @@ class Engine {
   Result<bool> close_next();
   Result<bool> correct_next();  // a closed window that has late records, and whose rows are still here
   Result<bool> preview_next();  // an open window, for `early`; after false, the next call starts another round
+
+  // The records with these times have changed, by other means than a late record. All results that rest on them are
+  // corrected or retracted, and marked as no news. True if the engine has rows of those times: the caller then has to
+  // commit at once, and make a new engine.
+  [[nodiscard]] bool recompute(Range times);
+  // The dirty windows in this range are of such a call. It shrinks to the part that is in `all_dirty`.
+  Range redo() const { return redo_; }
+  void narrow_redo(const Ranges& all_dirty);
+  // While it is true, the tables have to stay as they are; see Evaluator::note_baseline().
+  bool has_baselines() { return !store_.windows_with_baseline().empty(); }
 
   // Dirty windows before this one need a Correction, which removes them from dirty() while it works.
   Millis kept_from() const { return kept_from_; }
@@ -64,6 +79,8 @@ class Engine {
   Millis open() const { return open_; }
   // All results before this time have been in the outbox, except corrections.
   Millis done() const;
+  // Earlier windows get no result; see Checkpoint::partial.
+  Millis partial() const { return partial_; }
   // Not empty once the results are known to be wrong.
   const std::string& complaint() const { return complaint_; }
   const WindowStore& store() const { return store_; }
@@ -98,9 +115,12 @@ class Engine {
   Status take_row(Arrival& arrival, const StoredRow& row);
   Status take_row_once(Arrival& arrival, const StoredRow& row);
   Status keep_row(Arrival& arrival, const StoredRow& row, Millis pane, Range reached);
-  Status start_earlier(Millis window);
-  Result<Millis> mark_dirty(Range windows, std::string_view site);
-  void begin_late_records(const Arrival& first);
+  Status take_late_row(Arrival& arrival, Range reached);
+  Status note_baselines(Range windows);
+  void note_cause(Checkpoint& saved, const Event& event, Millis pane);
+  Status start_earlier(Millis window, bool is_past);
+  Result<Millis> mark_dirty(Range windows, std::string_view site, bool is_past);
+  void begin_late_records();
   Status limit_backlog();
   Millis lacks_rows_from() const;
   Status skip_deleted_windows(Millis first_unfinished);
@@ -124,8 +144,13 @@ class Engine {
   bool has_new_rows_ = false;  // since the last round of previews began
   bool past_deleted_ = false;
   Backlog* backlog_ = nullptr;
-  LateSites late_sites_;  // of the dirty windows whose rows are still here
+  LateSites late_sites_;        // of the dirty windows whose rows are still here
+  Causes late_causes_;          // likewise
+  Causes open_causes_;          // of the open windows, without regard to sites
+  Millis news_pane_ = no_time;  // that was last added to them
   Ranges dirty_;
+  Range redo_;
+  Millis partial_ = no_time;
   Counts counts_;
   std::uint64_t before_start_ = 0;  // late records for the windows of an earlier name
   std::string complaint_;

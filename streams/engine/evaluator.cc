@@ -157,6 +157,18 @@ bool Evaluator::may_start_window(WindowStore& store, Millis window) const {
   return locality() != Locality::site_plainly && !store.written().has(window);
 }
 
+Status Evaluator::note_baseline(WindowStore& earlier, WindowStore& store, Millis window) {
+  const std::size_t dead_letters = outbox_.dead_letters.size();
+  const Rejections rejections = rejections_;
+  auto results = results_of(earlier, window, end_of_time);
+  if (!results) return results.error();
+  outbox_.dead_letters.resize(dead_letters);
+  rejections_ = rejections;
+  TRY(store.baseline().revise(window, std::move(*results), {}));
+  store.windows_with_baseline().insert(window);
+  return Ok{};
+}
+
 Status Evaluator::correct_window(WindowStore& store, Millis window, const KeyFilter& only) {
   const std::size_t first = outbox_.results.size();
   TRY(write_window(store, window, end_of_time, only));
@@ -182,7 +194,7 @@ void Evaluator::add_window_members(std::vector<Output>& results, Millis window, 
   for (Output& result : results) result.value.replace(result.value.size() - 1, 1, closed ? final_ending : early_ending);
 }
 
-Status Evaluator::write_window(WindowStore& store, Millis window, Millis known_until, const KeyFilter& only) {
+Result<std::vector<Output>> Evaluator::results_of(WindowStore& store, Millis window, Millis known_until) {
   std::vector<Output> results;
   const auto run = [&](const BadRows::Rows& rows) { return run_rows(rows, store, window, results); };
   const BadRows::Rows all = [&](const BadRows::Take& take) { return store.read(window, known_until, take); };
@@ -199,7 +211,21 @@ Status Evaluator::write_window(WindowStore& store, Millis window, Millis known_u
     return true;
   });
   add_window_members(results, window, known_until == end_of_time);
-  auto changes = store.written().revise(window, std::move(results), only);
+  return results;
+}
+
+Status Evaluator::write_window(WindowStore& store, Millis window, Millis known_until, const KeyFilter& only) {
+  auto results = results_of(store, window, known_until);
+  if (!results) return results.error();
+  KeyFilter wanted = only;
+  std::set<std::string, std::less<>> dependent;
+  if (store.windows_with_baseline().erase(window) > 0) {
+    const auto differing = store.baseline().revise(window, *results, only);
+    if (!differing) return differing.error();
+    for (const Output& result : *differing) dependent.insert(result.key);
+    wanted = [&](std::string_view key) { return dependent.contains(key); };
+  }
+  auto changes = store.written().revise(window, std::move(*results), wanted);
   if (!changes) return changes.error();
   const std::size_t first = outbox_.results.size();
   std::move(changes->begin(), changes->end(), std::back_inserter(outbox_.results));

@@ -51,12 +51,17 @@ class Evaluator {
   void use_batches() { batches_ = true; }
   Status run_batch();
   Status run_window(WindowStore& store, Millis window);
+  // A table may have changed since the window was written, and that must not change results on which its late rows have
+  // no bearing. So this notes in `store` what `earlier` gives, which lacks those rows, and the next correct_window()
+  // writes only the keys for which they make a difference. The two stores may be the same.
+  Status note_baseline(WindowStore& earlier, WindowStore& store, Millis window);
   // For a window that had closed before.
   Status correct_window(WindowStore& store, Millis window, const KeyFilter& only);
   // For a window that is still open at `known_until`. Its dead letters wait until it closes.
   Status run_early(WindowStore& store, Millis window, Millis known_until);
 
   const Query& query() const { return query_; }
+  bool has_tables() const { return !query_.tables.empty(); }
   bool uses_previous() const { return select_.uses_previous(); }
   Locality locality() const { return select_.locality(); }
   // The site whose results alone a late record can change; empty if it can change any.
@@ -75,6 +80,7 @@ class Evaluator {
   Status run_alone(const Event& event, const Row& row);
   Status write_window(WindowStore& store, Millis window, Millis known_until,
                       const KeyFilter& only = {});  // end_of_time: it is closed
+  Result<std::vector<Output>> results_of(WindowStore& store, Millis window, Millis known_until);
   void add_window_members(std::vector<Output>& results, Millis window, bool closed) const;
   Status run_rows(const BadRows::Rows& rows, const WindowStore& store, Millis window, std::vector<Output>& results);
   Status remember_from(std::size_t first_result);

@@ -4,6 +4,7 @@
 #include <cmath>
 
 #include "common/base/hash.h"
+#include "common/text/history.h"
 #include "common/text/iso8601.h"
 #include "common/text/numbers.h"
 #include "common/text/uncertain_time.h"
@@ -33,6 +34,40 @@ Millis time_in_number(std::string_view text, std::int64_t per_second) {
 }
 
 }  // namespace
+
+void EventHeaders::note(std::string_view name, std::string_view value) {
+  if (!name.starts_with("edgelog.")) return;
+  has_any = true;
+  times.note(name, value);
+  if (name == text::uncertain_header) uncertain = value;
+  if (name == task_header) task = value;
+  if (name == row_header) row = value;
+  if (name == source_header) source = value;
+  if (name == text::import_header) import = value;
+  if (name == again_header) again = value;
+}
+
+bool Event::may_need_headers(const Query& query) const {
+  static_assert(source_timestamp_step == text::import_timestamp_step);
+  return query.reads_time_headers() || !query.windows || timestamp % source_timestamp_step == 0 || looks_like_result();
+}
+
+// An import arrives years late, so it counts at its own time whatever the query goes by.
+void Event::use_headers(const Query& query, const EventHeaders& headers) {
+  const bool has_round_timestamp = timestamp % source_timestamp_step == 0;
+  if (has_round_timestamp) import = headers.import;
+  has_headers = headers.has_any;
+  is_past = !import.empty() || !headers.again.empty();
+  if (query.reads_time_headers() || !import.empty()) {
+    text::TimeHeaders times = headers.times;
+    if (times.clock.empty()) times.time = {};
+    use_time_headers(import.empty() ? query.time_source : TimeSource::event, times, !headers.uncertain.empty());
+  }
+  if (!import.empty()) return;
+  if (!headers.task.empty() && looks_like_result()) use_result_headers(headers.task, headers.row);
+  if (!revision && has_round_timestamp && !headers.source.empty()) use_source_header(query, headers.source);
+  use_time_field(query);
+}
 
 void Event::use_time_headers(TimeSource wanted, const text::TimeHeaders& headers, bool marked_uncertain) {
   time_uncertain = text::is_time_uncertain(marked_uncertain, headers);

@@ -19,6 +19,16 @@ struct Revision {
   explicit operator bool() const { return writer != 0; }
 };
 
+// The values of the headers that a query heeds. One that is missing is empty.
+struct EventHeaders {
+  text::TimeHeaders times;
+  std::string_view uncertain, task, row, source, import, again;
+  bool has_any = false;  // of edgelog's headers, also of others than these
+
+  // Call it for each header of a record, in order.
+  void note(std::string_view name, std::string_view value);
+};
+
 struct Event {
   std::size_t source = 0;  // the first of Query::sources that has the record's topic
   std::int32_t partition = 0;
@@ -34,6 +44,14 @@ struct Event {
   bool time_uncertain = false;                          // Its agent could not date it.
   Millis absence = 0;                                   // see Output; only a query without windows learns it
 
+  bool has_headers = false;      // of edgelog's own; known if may_need_headers()
+  std::string_view import = {};  // the id of the import that it stems from
+  bool is_past = false;          // It is imported, or a result that was computed again.
+
+  // Whether use_headers() may have something to do. Looking for headers is dear.
+  bool may_need_headers(const Query& query) const;
+  // Does all that the calls below do.
+  void use_headers(const Query& query, const EventHeaders& headers);
   // Needed only if Query::reads_time_headers().
   void use_time_headers(TimeSource wanted, const text::TimeHeaders& headers, bool marked_uncertain);
   // Whether the value begins like the result of a window, so that use_result_headers() may have something to do.

@@ -5,6 +5,7 @@
 #include <string>
 #include "common/text/event_columns.h"
 #include "streams/core/ranges.h"
+#include "streams/query/output.h"
 
 namespace edgelog::streams {
 
@@ -26,11 +27,35 @@ struct LateSites {
     found->second.add(range);
   }
 
-  bool concerns(std::string_view result_key, Millis window) const {
-    const std::string_view site = site_of_result(result_key);
-    if (site.empty() || of_all.overlaps({window, window + 1})) return true;
+  bool has(std::string_view site, Millis window) const {
+    if (of_all.overlaps({window, window + 1})) return true;
     const auto found = windows.find(site);
     return found != windows.end() && found->second.overlaps({window, window + 1});
+  }
+
+  bool concerns(std::string_view result_key, Millis window) const {
+    const std::string_view site = site_of_result(result_key);
+    return site.empty() || has(site, window);
+  }
+};
+
+// Tells the results that only the past has caused, which raise no alarm, from those of a site's own records.
+struct Causes {
+  Ranges past;
+  LateSites news;
+
+  void add(bool is_past, std::string_view site, Range windows) {
+    if (is_past)
+      past.add(windows);
+    else
+      news.add(site, windows);
+  }
+
+  // Takes the results of one window, from `first` on.
+  void mark(std::vector<Output>& results, std::size_t first, Millis window) const {
+    if (!past.overlaps({window, window + 1})) return;
+    for (std::size_t i = first; i < results.size(); ++i)
+      results[i].again = !news.has(site_of_result(results[i].key), window);
   }
 };
 

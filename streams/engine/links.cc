@@ -96,6 +96,13 @@ std::string_view Links::personal_mark(const Query& query) const {
   return mark;
 }
 
+bool Links::passes_records_to(const std::string& reader, const std::string& topic) const {
+  const auto node = std::ranges::find(nodes_, reader, &Node::name);
+  return node != nodes_.end() && std::ranges::any_of(upstream_of(*node, false), [&](const Node* writer) {
+           return !writer->has_window && has_topic(writer->topics, topic);
+         });
+}
+
 bool Links::has_file_of(const std::string& query) const {
   return std::ranges::any_of(nodes_, [&](const Node& node) { return node.name == query && !node.sql.empty(); });
 }

@@ -27,6 +27,8 @@ class Links {
   std::vector<std::string> writers(const std::string& reader, const std::string& topic) const;
   // The same for all topics that `reader` reads.
   std::vector<std::string> writers(const std::string& reader) const;
+  // Whether queries may bring records of `topic` to `reader`. The log does not tell whether those have windows.
+  bool passes_records_to(const std::string& reader, const std::string& topic) const;
   bool has_file_of(const std::string& query) const;
   bool knows(const std::string& query) const;
   // Whether another query reads this one's results.

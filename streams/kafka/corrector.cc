@@ -8,21 +8,20 @@
 #include "common/text/iso8601.h"
 #include "common/text/uncertain_time.h"
 #include "common/uplink/names.h"
-#include "streams/query/reach.h"
 
 namespace edgelog::streams {
 namespace {
 
 // A returning site sends its backlog in one go; one pass at its end is cheaper than many.
 constexpr Duration quiet_before_pass = seconds(2), pass_delay_max = seconds(60);
-
-constexpr std::string_view lost_to_retention = "retention deleted part of them before their correction";
+constexpr Duration lake_retry = seconds(5);
 
 Delivery delivery_of(const KafkaReader& reader, const Record& record) {
   Delivery delivery{.received = std::clamp<Millis>(record.at_ms, 0, end_of_time)};
   for (const auto& header : reader.headers(record)) {
     delivery.by_agent |= header.first == uplink::header_origin;
-    delivery.in_order &= header.first != uplink::header_late && header.first != text::uncertain_header;
+    delivery.in_order &= header.first != uplink::header_late && header.first != text::uncertain_header &&
+                         header.first != text::import_header;
   }
   return delivery;
 }
@@ -36,7 +35,8 @@ bool Corrector::due(bool late_records) {
   const bool needed = !active() && !engine_.restoring() && engine_.dirty().overlaps({no_time, engine_.kept_from()});
   if (late_records) late_at_ = now;
   if (!needed || clean_at_ == never) clean_at_ = now;
-  return needed && now >= not_before_ && (now - late_at_ >= quiet_before_pass || now - clean_at_ >= pass_delay_max);
+  return needed && now >= not_before_ &&
+         (is_continued_ || now - late_at_ >= quiet_before_pass || now - clean_at_ >= pass_delay_max);
 }
 
 Ranges Corrector::dirty() const {
@@ -52,21 +52,11 @@ void Corrector::stamp(std::size_t input, Checkpoint& checkpoint) const {
   if (checkpoint.dirty.empty()) checkpoint.late_from = -1;
 }
 
-Status Corrector::give_up_deleted(bool by_site) {
-  auto expiry = retention_.expiry(engine_);
-  if (!expiry) return expiry.error();
-  report_lost(
-      correction_->give_up_before(query_.windows.first_from(reads_all_ ? expiry->fixed_until : expiry->complete_from)),
-      lost_to_retention);
-  correction_->allow_for(std::move(*expiry), by_site);
-  return Ok{};
-}
-
 void Corrector::report_lost(const Ranges& lost, std::string_view why) {
   if (lost.empty()) return;
   const Range all{lost.all().front().from, lost.all().back().to};
   const std::string reason =
-      fmt::format("the windows from {} to {} may lack late records: {}", show_time(all.from), show_time(all.to), why);
+      fmt::format("the windows from {} to {} may be out of date: {}", show_time(all.from), show_time(all.to), why);
   LOG(warning, "{}: {}", task_.name(), reason);
   Outbox& outbox = evaluator_.outbox();
   outbox.dead_letters.push_back(
@@ -78,11 +68,19 @@ Status Corrector::begin() {
   begun_ = io::boottime_now();
   late_from_.clear();
   for (std::size_t i = 0; i < task_.inputs.size(); ++i) late_from_.push_back(engine_.checkpoint(i).late_from);
-  const Millis first = *engine_.dirty().first_from(no_time);
-  const Millis end = query_.windows.first_from(first + span_max_);
-  correction_.emplace(evaluator_, engine_.dirty().take({first, std::min(end, engine_.kept_from())}),
-                      engine_.store().empty_from(), task_.environment.data);
-  LOG(info, "{}: late records; reading the log again for {} windows from {} on", task_.name(),
+  const Millis first = choose_first();
+  const auto sourced_until = choose_sources(first);
+  if (!sourced_until) {
+    wait_for_lake(sourced_until.error());
+    return Ok{};
+  }
+  problem_.clear();
+  const Millis end = std::min({*sourced_until, query_.windows.first_from(first + span_max_), engine_.kept_from()});
+  correction_.emplace(evaluator_, engine_.dirty().take({first, end}), engine_.store().empty_from(),
+                      task_.environment.data);
+  correction_->redo(engine_.redo());
+  is_continued_ = engine_.dirty().overlaps({no_time, engine_.kept_from()});
+  LOG(info, "{}: reading {} again for {} windows from {} on", task_.name(), tables_ ? "the lake" : "the log",
       correction_->pending().count(query_.windows), show_time(first));
   auto reader = open_reader(task_.environment.kafka, query_);
   if (!reader) return reader.error();
@@ -96,50 +94,79 @@ Status Corrector::begin() {
   return Ok{};
 }
 
-// Late records after today's positions make their windows dirty again.
 Status Corrector::start_input() {
   const auto starts = offsets_from(*reader_, task_.inputs, no_time);
-  if (!starts) return starts.error();
-  const auto complete_from = retention_.complete_from(engine_, Duration{});
-  if (!complete_from) return complete_from.error();
-  bool by_site = evaluator_.locality() != Locality::fleet;
-  Positions until;
+  TRY(starts);
+  bool by_site = evaluator_.locality() != Locality::fleet, knows_late = true;
   Millis ahead = 0;
+  by_source_.assign(query_.sources.size(), {});
   for (std::size_t i = 0; i < task_.inputs.size(); ++i) {
+    const Place& place = task_.inputs[i];
     const Checkpoint checkpoint = engine_.checkpoint(i);
-    inputs_[task_.inputs[i]] = {checkpoint.origin, checkpoint.edited, late_from_[i]};
-    by_site = by_site && late_from_[i] >= starts->at(task_.inputs[i]);
-    until[task_.inputs[i]] = checkpoint.offset;
+    auto& of_topic = by_source_[std::ranges::find(query_.sources, place.topic, &Source::topic)->first_of_topic];
+    of_topic.resize(static_cast<std::size_t>(place.partition));
+    of_topic.push_back(&(inputs_[place] = {i, checkpoint.origin, checkpoint.edited, late_from_[i]}));
+    knows_late = knows_late && late_from_[i] >= 0;
+    by_site = by_site && late_from_[i] >= (tables_ && tables_->has(place.topic) ? 0 : starts->at(place));
+    until_[place] = checkpoint.offset;  // Later records make their windows dirty again.
     ahead = std::max(ahead, checkpoint.ahead);
   }
-  const Millis first = *correction_->pending().first_from(no_time);
-  reads_all_ = by_site && first < *complete_from;
-  auto from = reads_all_ ? starts : offsets_needed(*reader_, query_, task_.inputs, first, ahead);
-  if (!from) return from.error();
-  for (auto& [place, offset] : *from)
-    if (margin_before(query_, place.topic) + query_.silence == 0) offset = std::max(offset, inputs_.at(place).origin);
-  auto scan = Scan::between(*reader_, *from, std::move(until));
-  if (!scan) return scan.error();
-  scan_ = std::move(*scan);
-  phase_ = Phase::input;
+  const Range windows{correction_->pending().all().front().from, correction_->pending().all().back().to};
+  if (evaluator_.has_tables() && knows_late && hull_of(windows, engine_.redo()) != engine_.redo())
+    correction_->keep_to_dependent_keys(position_mark(late_from_));
+  TRY(choose_offsets(by_site, ahead));
   now_ = io::wall_now().value();
-  return give_up_deleted(by_site);  // what is deleted from now on makes the scan fail
+  TRY(give_up_deleted(by_site));  // what is deleted from now on makes the scan fail
+  if (!tables_) return start_log();
+  tables_->start(windows);
+  phase_ = Phase::lake;
+  return Ok{};
+}
+
+Status Corrector::start_log() {
+  auto scan = Scan::between(*reader_, from_, until_);
+  TRY(scan);
+  scan_ = std::move(*scan);
+  phase_ = Phase::log;
+  return Ok{};
+}
+
+Status Corrector::take_event(const Input& input, const Event& event, const std::optional<Delivery>& delivery) {
+  const auto counts = imports_.counts(input.index, event);
+  if (!counts || !*counts) return counts ? Status(Ok{}) : Status(counts.error());
+  const bool is_late = event.offset >= input.late_from;
+  correction_->note(event, is_late, delivery);
+  return correction_->take(event, input.origin, now_, input.edited, is_late);
 }
 
 Status Corrector::take(const Record& record) {
-  if (phase_ == Phase::input) {
-    if (text::is_history(*reader_, record)) return Ok{};
-    const Input& input = inputs_.at(reader_->place(record.place));
-    const Event event = event_of(query_, *reader_, record);
-    correction_->note(event, record.offset >= input.late_from,
-                      reads_all_ ? std::optional(delivery_of(*reader_, record)) : std::nullopt);
-    return correction_->take(event, input.origin, now_, input.edited);
-  }
-  return reader_->header(record, task_header) == task_.name() ? correction_->take_written(result_of(*reader_, record))
-                                                              : Ok{};
+  if (phase_ == Phase::results)
+    return reader_->header(record, task_header) == task_.name() ? correction_->take_written(result_of(*reader_, record))
+                                                                : Ok{};
+  if (tables_ && tables_->repeats(*reader_, record)) return Ok{};
+  return take_event(inputs_.at(reader_->place(record.place)), event_of(query_, *reader_, record),
+                    reads_all_ ? std::optional(delivery_of(*reader_, record)) : std::nullopt);
+}
+
+Status Corrector::take_row(const Event& event) {
+  const std::vector<const Input*>& of_topic = by_source_[event.source];
+  const auto partition = static_cast<std::size_t>(event.partition);
+  if (partition >= of_topic.size() || of_topic[partition] == nullptr) return Ok{};
+  return take_event(*of_topic[partition], event, std::nullopt);
+}
+
+Status Corrector::step_lake() {
+  Status taken = Ok{};
+  const auto more = tables_->step([&](const Event& event) { return taken = take_row(event); });
+  if (!taken) return retry_with_half(taken.error());
+  if (more) return *more ? Ok{} : start_log();
+  put_back();
+  wait_for_lake(more.error());
+  return Ok{};
 }
 
 Status Corrector::step() {
+  if (phase_ == Phase::lake) return step_lake();
   if (phase_ == Phase::windows) {
     const auto more = correction_->correct_next();
     if (!more) return more.error();
@@ -150,14 +177,35 @@ Status Corrector::step() {
   } else if (phase_ == Phase::results) {
     return start_input();
   } else {
-    scan_.reset();
-    reader_.reset();
-    phase_ = Phase::windows;
-    report_lost(correction_->finish_reading(), lost_to_retention);
-    report_lost(correction_->give_up_unusable(),
-                "they have records that the query cannot use since its file was edited; declare new fields with ?");
+    finish_reading();
   }
   return Ok{};
+}
+
+void Corrector::finish_reading() {
+  scan_.reset();
+  reader_.reset();
+  phase_ = Phase::windows;
+  report_lost(correction_->finish_reading(), lost_to_retention);
+  report_lost(correction_->give_up_unusable(),
+              "they have records that the query cannot use since its file was edited; declare new fields with ?");
+  if (const std::string reason = correction_->unusable_records(); tables_ && !reason.empty())
+    evaluator_.outbox().dead_letters.push_back(dead_letter_json(query_, {reason, query_.sources.front().topic}));
+  tables_.reset();
+}
+
+void Corrector::put_back() {
+  engine_.put_back(correction_->pending(), late_from_);
+  correction_.reset();
+  tables_.reset();
+  scan_.reset();
+  reader_.reset();
+}
+
+void Corrector::wait_for_lake(const Error& error) {
+  if (problem_.empty()) LOG(warning, "{}: cannot correct old windows: {}; retrying", task_.name(), error.what);
+  problem_ = "its old windows are not corrected yet: " + error.what;
+  not_before_ = io::boottime_now() + lake_retry;
 }
 
 Status Corrector::retry_with_half(const Error& error) {
@@ -166,8 +214,7 @@ Status Corrector::retry_with_half(const Error& error) {
   span_max_ = (windows.all().back().to - windows.all().front().from) / 2;
   // One long window and a short one would be tried together again and again.
   if (windows.count(query_.windows) == 2) span_max_ = 1;
-  engine_.put_back(windows, late_from_);
-  correction_.reset();
+  put_back();
   return Ok{};
 }
 
@@ -176,7 +223,8 @@ void Corrector::end() {
   const Instant now = io::boottime_now();
   LOG(info, "{}: corrected these windows in {} ms", task_.name(), to_millis(now - begun_));
   correction_.reset();
-  if (late_at_ > begun_) not_before_ = now + std::min(Duration{2 * (now - begun_).value()}, pass_delay_max);
+  if (late_at_ > begun_ && !is_continued_)
+    not_before_ = now + std::min(Duration{2 * (now - begun_).value()}, pass_delay_max);
   if (engine_.dirty().empty()) span_max_ = end_of_time;
 }
 

@@ -27,11 +27,14 @@ std::int64_t hash_of_reading(const Query& query) {
   return static_cast<std::int64_t>(fnv1a(text) >> 32) + 1;
 }
 
+std::int64_t hash_of_time(const Query& query, const std::string& topic, TimeSource time) {
+  const auto source = std::ranges::find(query.sources, topic, &Source::topic);
+  const std::string field = source == query.sources.end() ? "" : source->time.name;
+  return static_cast<std::int64_t>(fnv1a(fmt::format("{} {}.", static_cast<int>(time), field)) & 0xffffffff) + 1;
+}
+
 std::int64_t hash_of_time(const Query& query, const std::string& topic) {
-  const TimeField& field = std::ranges::find(query.sources, topic, &Source::topic)->time;
-  return static_cast<std::int64_t>(fnv1a(fmt::format("{} {}.", static_cast<int>(query.time_source), field.name)) &
-                                   0xffffffff) +
-         1;
+  return hash_of_time(query, topic, query.time_source);
 }
 
 // A checkpoint from before 0.7 has only the hash of all that the file reads. If another `time` gives that hash, it was
@@ -60,20 +63,19 @@ bool reads_any(const Query& query, const GroupCheckpoints& checkpoints) {
 }  // namespace
 
 // A checkpoint from before 0.7 does not name its time. It counts as the former one unless the whole file fits it.
-Result<std::optional<Query>> with_former_time(const Assignment& task) {
-  std::optional<Query> former;
-  if (!task.query.former_time) return former;
-  const auto checkpoints = GroupReader(task.environment.kafka).read(offsets_group(task.query));
-  if (!checkpoints) return checkpoints.error();
-  former.emplace(task.query).time_source = *task.query.former_time;
-  const auto has_former_time = [&](const auto& entry) {
-    const Checkpoint& checkpoint = entry.second;
-    if (std::ranges::count(former->sources, entry.first.topic, &Source::topic) == 0) return false;
-    return checkpoint.timed == 0 ? checkpoint.reads != hash_of_reading(task.query)
-                                 : checkpoint.timed == hash_of_time(*former, entry.first.topic);
-  };
-  if (std::ranges::none_of(*checkpoints, has_former_time)) former.reset();
-  return former;
+bool has_run_with_former_time(const Query& query, const GroupCheckpoints& checkpoints) {
+  return query.former_time && std::ranges::any_of(checkpoints, [&](const auto& entry) {
+           const auto& [place, checkpoint] = entry;
+           if (std::ranges::count(query.sources, place.topic, &Source::topic) == 0) return false;
+           return checkpoint.timed == 0 ? checkpoint.reads != hash_of_reading(query)
+                                        : time_source_in(checkpoint, query, place.topic) == query.former_time;
+         });
+}
+
+std::optional<TimeSource> time_source_in(const Checkpoint& checkpoint, const Query& query, const std::string& topic) {
+  for (const TimeSource each : {TimeSource::record, TimeSource::device, TimeSource::event, TimeSource::arrival})
+    if (checkpoint.timed == hash_of_time(query, topic, each)) return each;
+  return std::nullopt;
 }
 
 // A checkpoint of version 0.4 names no windows, but the start of its oldest open one shows many changes.
@@ -202,6 +204,7 @@ void Edits::stamp(std::vector<Checkpoint>& checkpoints) const {
     checkpoint.timed = hash_of_time(query_, task_.inputs[i].topic);
     if (checkpoint.reads != 0 && checkpoint.reads != reads) checkpoint.edited = checkpoint.offset;
     checkpoint.reads = reads;
+    checkpoint.rules = query_.strict ? Checkpoint::strict : Checkpoint::lenient;
     checkpoint.edition = edition;
     checkpoint.grid = query_.grid;
     checkpoint.to = query_.to;

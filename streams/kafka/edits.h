@@ -1,16 +1,20 @@
 #pragma once
 // Keeps an edited or renamed query file from falsifying the results that are in its topic. One thread.
 #include <map>
+#include <optional>
 #include <string>
 #include <vector>
 
 #include "streams/core/checkpoint.h"
 #include "streams/kafka/assignment.h"
+#include "streams/kafka/group_checkpoints.h"
 
 namespace edgelog::streams {
 
-// Returns the query with `former_time` as its time if its checkpoints were made with that, and else nothing.
-Result<std::optional<Query>> with_former_time(const Assignment& task);
+// Whether any of the query's checkpoints was made with its `former_time`.
+bool has_run_with_former_time(const Query& query, const GroupCheckpoints& checkpoints);
+// What gave the records of the topic their time; nothing if the checkpoint does not tell.
+std::optional<TimeSource> time_source_in(const Checkpoint& checkpoint, const Query& query, const std::string& topic);
 
 class Edits {
  public:

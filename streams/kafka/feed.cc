@@ -5,7 +5,6 @@
 #include <algorithm>
 
 #include "common/io/loop.h"
-#include "common/text/history.h"
 
 namespace edgelog::streams {
 namespace {
@@ -25,11 +24,13 @@ bool is_correction_or_early(const KafkaReader& reader, const Record& record, con
 
 }  // namespace
 
-Feed::Feed(const Assignment& task, KafkaReader& reader, Engine& engine, Upstream& upstream, bool in_time_order)
+Feed::Feed(const Assignment& task, KafkaReader& reader, Engine& engine, Upstream& upstream, Imports& imports,
+           bool in_time_order)
     : task_(task),
       reader_(reader),
       engine_(engine),
       upstream_(upstream),
+      imports_(imports),
       generation_(reader.generation()),
       outages_(reader.outages()),
       partitions_(task.inputs.size()) {
@@ -71,63 +72,59 @@ Status Feed::switch_lineage(std::size_t input, std::int64_t offset) {
   return Ok{};
 }
 
+Status Feed::take(std::size_t input, const Event& event, Millis now) {
+  if (replay_->turns_at(input, event.offset)) {
+    TRY(send_());
+    replay_->turn();
+  }
+  if (!task_.query.windows && event.import != replay_->import()) {
+    TRY(send_());
+    replay_->set_import(event.import);
+  }
+  TRY(switch_lineage(input, event.offset));
+  if (event.revision.replaces && !task_.query.windows) TRY(recall_(event.time));
+  TRY(engine_.take(input, event, now));
+  lineage_->pass(input, event.offset);
+  return Ok{};
+}
+
+// What another query has computed again must raise no alarm here or further on, and neither that nor a correction may
+// become a command. The queries before and behind this one may be in any directory. With windows, the engine sees to
+// it.
+void Feed::note_what_is_passed_on(std::size_t input, const Record& record, Event& event) {
+  event.corrects = is_correction_or_early(reader_, record, event);
+  if (event.revision) {
+    event.revision.replaces |= event.revision.retracted || !reader_.header(record, replaces_header).empty();
+    event.absence = text::number_in<Millis>(reader_.header(record, absence_header));
+  }
+  if (event.is_past && event.import.empty()) replay_->include(input, event.offset);
+  lineage_->note(input, record);
+}
+
 Status Feed::take_records(const std::function<Status()>& between) {
   if (reader_.outages() != outages_) return records_.empty() ? reader_.usable() : back_from_outage();
   const Millis now = io::wall_now().value();
-  const auto take = [&](std::size_t input, const Event& event) -> Status {
-    if (replay_->turns_at(input, event.offset)) {
-      TRY(send_());
-      replay_->turn();
-    }
-    TRY(switch_lineage(input, event.offset));
-    if (event.revision.replaces && !task_.query.windows) TRY(recall_(event.time));
-    TRY(engine_.take(input, event, now));
-    lineage_->pass(input, event.offset);
+  const auto take_one = [&](std::size_t input, const Event& event) -> Status {
+    TRY(take(input, event, now));
     return between();
   };
-  // What another query has computed again must raise no alarm here or further on, and neither that nor a correction may
-  // become a command. The queries before and behind this one may be in any directory.
-  const bool passes_on = !task_.query.windows;
   for (const Record& record : records_) {
-    if (text::is_history(reader_, record)) continue;
     while (inputs_.size() <= record.place)
       inputs_.push_back(index_of(reader_.place(static_cast<std::uint32_t>(inputs_.size()))));
     const std::size_t input = inputs_[record.place];
     Event event = event_of(task_.query, reader_, record);
-    event.corrects = passes_on && is_correction_or_early(reader_, record, event);
-    if (passes_on && event.revision) {
-      event.revision.replaces |= event.revision.retracted || !reader_.header(record, replaces_header).empty();
-      event.absence = text::number_in<Millis>(reader_.header(record, absence_header));
-    }
+    const auto counts = imports_.counts(input, event);
+    TRY(counts);
+    if (!*counts || (restored_ && restored_->repeats(reader_, record))) continue;
+    if (!task_.query.windows && event.has_headers) note_what_is_passed_on(input, record, event);
     if (event.revision && upstream_.note(input, record, event)) follow_new_writer();
-    if (passes_on && !reader_.header(record, again_header).empty()) replay_->include(input, event.offset);
-    if (passes_on) lineage_->note(input, record);
     if (merge_)
       merge_->add(input, event, now);
     else
-      TRY(take(input, event));
+      TRY(take_one(input, event));
   }
-  if (!records_.empty()) check_default_time(records_[records_.size() / 2]);
   records_.clear();
-  return merge_ ? merge_->drain(take) : Ok{};
-}
-
-// Looking for headers is dear, so this sees one record of each batch. An alarm may go by arrival on purpose.
-void Feed::check_default_time(const Record& record) {
-  using Names = text::TimeHeaders;
-  constexpr Millis delay_max = 3'600'000;
-  const Query& query = task_.query;
-  if (!query.has_default_time || !query.windows || !query.alarm.empty() || !warning_.empty()) return;
-  const std::string clock = reader_.header(record, Names::clock_name), time = reader_.header(record, Names::time_name),
-                    taken = reader_.header(record, Names::taken_name);
-  const auto happened = text::event_times(record.at_ms, {clock, time, taken}).event_time;
-  if (!happened || !text::is_calendar_time(record.at_ms) || *happened > record.at_ms - delay_max ||
-      *happened >= query.windows.pane_of(record.at_ms))
-    return;
-  warning_ = query.path +
-             ": it counts events when they arrived, and some happened in an earlier window, where questions and the "
-             "lake have them; "
-             R"(add time = "record" to keep that, or time = "event" under a new name and with a new topic in `to`)";
+  return merge_ ? merge_->drain(take_one) : Ok{};
 }
 
 void Feed::advance() {

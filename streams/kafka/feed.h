@@ -8,16 +8,19 @@
 
 #include "streams/core/replay.h"
 #include "streams/engine/engine.h"
+#include "streams/kafka/imports.h"
 #include "streams/kafka/lineage.h"
 #include "streams/kafka/time_merge.h"
 #include "streams/kafka/upstream.h"
+#include "streams/lake/lake_pass.h"
 
 namespace edgelog::streams {
 
 class Feed {
  public:
   // `in_time_order`: the results depend on the order of records from different partitions.
-  Feed(const Assignment& task, KafkaReader& reader, Engine& engine, Upstream& upstream, bool in_time_order);
+  Feed(const Assignment& task, KafkaReader& reader, Engine& engine, Upstream& upstream, Imports& imports,
+       bool in_time_order);
 
   // Before the first step. `send` empties the outbox, as Replay::turns_at() requires.
   // `recall` prepares the Relay for a correction of a window.
@@ -28,6 +31,8 @@ class Feed {
     lineage_ = &lineage;
     send_ = std::move(send);
   }
+  // Before the first step, if the engine has rows of these tables.
+  void skip_repeats_of(std::unique_ptr<LakePass> restored) { restored_ = std::move(restored); }
   // Takes one batch, and calls `between` after each record.
   Status step(Duration wait, const std::function<Status()>& between);
 
@@ -37,8 +42,6 @@ class Feed {
   bool has_caught_up() const;
   // Why records do not arrive; empty if all is well.
   const std::string& problem() const { return problem_; }
-  // Not empty once a file without `time` has counted an event long after it happened.
-  const std::string& warning() const { return warning_; }
 
  private:
   struct Mark {  // at `time`, the partition ended at `offset` or before
@@ -57,7 +60,8 @@ class Feed {
   std::size_t index_of(const Place& place) const;
   std::int64_t fetched(std::size_t input) const;
   Status take_records(const std::function<Status()>& between);
-  void check_default_time(const Record& record);
+  Status take(std::size_t input, const Event& event, Millis now);
+  void note_what_is_passed_on(std::size_t input, const Record& record, Event& event);
   void follow_upstream();
   void follow_new_writer();
   bool merge_waits_for_probe() const;
@@ -71,6 +75,8 @@ class Feed {
   KafkaReader& reader_;
   Engine& engine_;
   Upstream& upstream_;
+  Imports& imports_;
+  std::unique_ptr<LakePass> restored_;
   Replay* replay_ = nullptr;
   Lineage* lineage_ = nullptr;
   std::function<Status()> send_;
@@ -81,7 +87,7 @@ class Feed {
   std::vector<std::size_t> inputs_;  // by Record::place
   std::vector<Record> records_;
   Instant probed_{}, followed_{};
-  std::string problem_, warning_;
+  std::string problem_;
 };
 
 }  // namespace edgelog::streams

@@ -7,6 +7,7 @@
 #include "common/rdkafka/topics.h"
 #include "common/refill/lost_reads.h"
 #include "common/text/event_columns.h"
+#include "common/text/history.h"
 #include "common/text/iso8601.h"
 #include "common/text/personal.h"
 #include "common/uplink/names.h"
@@ -27,6 +28,15 @@ void add_time_headers(const Output& result, std::vector<rdkafka::Header>& header
   const auto time = member == (*members)->end() ? std::nullopt : text::parse_iso8601(member->value.text);
   if (!time || !time->offset_minutes) return;
   headers.emplace_back(text::TimeHeaders::time_name, std::to_string(time->wall().value()));
+  headers.emplace_back(text::TimeHeaders::clock_name, "ok");
+}
+
+// What a query without windows makes of an imported record is imported too: it arrives now, and has its own time.
+void add_import_headers(const Output& result, const std::string& id, std::vector<rdkafka::Header>& headers) {
+  headers.emplace_back(text::import_header, id);
+  const auto is_time = [](const rdkafka::Header& header) { return header.first == text::TimeHeaders::time_name; };
+  if (std::ranges::any_of(headers, is_time)) return;
+  headers.emplace_back(text::TimeHeaders::time_name, std::to_string(result.time));
   headers.emplace_back(text::TimeHeaders::clock_name, "ok");
 }
 
@@ -134,7 +144,8 @@ Status Publisher::ensure_result_topic() {
   if (reader_.partitions(query_.to)) return Ok{};
   const Millis reach = task_.environment.links()->reach_of_readers(query_.to);
   const Millis for_readers = reach > day ? reach + kafka_default : 0;
-  const Millis history = std::max({query_.keep, history_min, for_readers});
+  const Millis since_start = query_.windows && query_.start != no_time ? io::wall_now().value() - query_.start : 0;
+  const Millis history = std::max({query_.keep, history_min + std::max<Millis>(since_start, 0), for_readers});
   const auto of_input = input_retention();
   if (!of_input) return of_input.error();
   // A query that reads these results can correct its windows only as far back as compaction has left them alone.
@@ -168,18 +179,26 @@ std::vector<rdkafka::Header> Publisher::headers_of(const Output& result, bool ne
       until > 0)
     headers.emplace_back(absence_header, std::to_string(until));
   if (result.corrects) headers.emplace_back(correction_header, "1");
+  if (newest) headers.emplace_back(rules_header, rules_text(query_));
   if (newest && query_.windows) headers.emplace_back(windows_header, query_.grid);
   if (newest && !input_ids_.header().empty()) headers.emplace_back(inputs_header, input_ids_.header());
   if (states_time_) add_time_headers(result, headers);
+  if (!replay_.import().empty()) add_import_headers(result, replay_.import(), headers);
   const Lineage::Headers& places = lineage_.current();
   if (!places.refill.empty()) headers.emplace_back(refill::refill_header, places.refill);
   if (!places.backlog.empty()) headers.emplace_back(refill::backlog_header, places.backlog);
-  const bool repeats = replay_.repeats(result.time);
+  const bool repeats = result.again || replay_.repeats(result.time);
   if (repeats) headers.emplace_back(again_header, "1");
   // Without its window, the retraction of an old result would end today's alarm.
   if (repeats || (result.source != 0 && is_retraction(result.value)))
     std::erase_if(headers, [](const rdkafka::Header& header) { return header.first == alarm_header; });
   return headers;
+}
+
+bool Publisher::has_only_common_headers(const Output& result) const {
+  return !states_time_ && !rests_on_absence_ && result.source == 0 && result.row == 0 && result.replaces == 0 &&
+         result.basis == 0 && !result.corrects && !result.again && !replay_.repeats(result.time) &&
+         lineage_.current().empty();
 }
 
 Status Publisher::send(const Output& result, rdkafka::Outgoing record, const std::vector<rdkafka::Header>& headers) {
@@ -214,14 +233,14 @@ Status Publisher::send_results(const std::vector<Output>& results) {
     // A broker refuses timestamps far in the future, so one wrong clock would stop the query. To librdkafka, 0 means
     // now.
     Millis timestamp = result.time < 0 ? now : std::clamp<Millis>(result.time, 1, now);
+    if (!replay_.import().empty()) timestamp = now - now % text::import_timestamp_step;
     if (result.source != 0) timestamp = std::max(timestamp - timestamp % source_timestamp_step, source_timestamp_step);
     const rdkafka::Outgoing record{std::nullopt, std::nullopt, partitions[i], timestamp};
     const bool is_newest = &result == &*newest;
     if (const auto partition = static_cast<std::size_t>(partitions[i]);
         partition < last.size() && last[partition] == &result)
       held_[partitions[i]] = {result, record, headers_of(result, is_newest)};
-    else if (!is_newest && !states_time_ && !rests_on_absence_ && result.source == 0 && result.row == 0 &&
-             result.replaces == 0 && !result.corrects && !replay_.repeats(result.time) && lineage_.current().empty())
+    else if (!is_newest && has_only_common_headers(result))
       TRY(send(result, record, headers_));
     else
       TRY(send(result, record, headers_of(result, is_newest)));

@@ -53,6 +53,7 @@ class Publisher {
   bool coordinator_answers();
   std::int32_t partition_of(const Output& result) const;
   std::vector<rdkafka::Header> headers_of(const Output& result, bool newest) const;
+  bool has_only_common_headers(const Output& result) const;
   Status send(const Output& result, rdkafka::Outgoing record, const std::vector<rdkafka::Header>& headers);
   Status send_results(const std::vector<Output>& results);
   Status send_marked(const std::vector<Checkpoint>& checkpoints);

@@ -12,6 +12,7 @@
 #include "common/text/iso8601.h"
 #include "streams/engine/engine.h"
 #include "streams/kafka/edits.h"
+#include "streams/kafka/retention.h"
 #include "streams/query/reach.h"
 
 namespace edgelog::streams {
@@ -23,9 +24,11 @@ using Checkpoints = std::vector<Checkpoint>;
 Result<Checkpoint> read_lowered(std::int64_t offset, const std::string& metadata) {
   auto checkpoint = read_checkpoint(metadata.empty() ? offset : INT64_MAX, metadata);
   if (!checkpoint) return checkpoint;
-  for (std::int64_t* const each : {&checkpoint->offset, &checkpoint->origin, &checkpoint->from, &checkpoint->closed_at,
-                                   &checkpoint->edited, &checkpoint->late_from})
+  for (std::int64_t* const each :
+       {&checkpoint->offset, &checkpoint->origin, &checkpoint->from, &checkpoint->closed_at, &checkpoint->edited,
+        &checkpoint->late_from, &checkpoint->imports_from, &checkpoint->past_from})
     *each = std::min(*each, offset);
+  if (!metadata.empty() && checkpoint->rules == Checkpoint::unstated) checkpoint->imports_from = offset;
   for (Timeline::Stretch& stretch : checkpoint->timeline.stretches) stretch.end = std::min(stretch.end, offset);
   return checkpoint;
 }
@@ -35,7 +38,7 @@ class Resumption {
   Resumption(const Assignment& task, KafkaReader& reader, Select& select, const InputIds& ids)
       : task_(task), query_(task.query), reader_(reader), select_(select), ids_(ids), edits_(task, reader) {}
 
-  Result<Checkpoints> run(const rdkafka::GroupOffsets& stored, ResultMarks& marks, Outbox& outbox,
+  Result<Checkpoints> run(const rdkafka::GroupOffsets& stored, ResultMarks& marks, LakeStart& lake, Outbox& outbox,
                           const std::atomic<bool>& stop) {
     const bool moved =
         query_.windows && std::ranges::any_of(stored, [](const auto& each) { return each.second.metadata.empty(); });
@@ -53,11 +56,14 @@ class Resumption {
     if (!first) return first.error();
     first_ = *first;
     TRY(stored.empty() ? start_without_offsets(stop) : start_from(stored));
+    note_beginnings(stored);
     if (has_replaced_topic_) keep_earlier_results(outbox);
     TRY(marks.resume(stored, checkpoints_, select_.uses_previous(), outbox, stop));
     if (query_.windows && !select_.uses_previous()) TRY(rewind_changed_windows());
     TRY(edits_.follow_predecessor(checkpoints_, first_));
     if (looks_back(query_)) TRY(rewind_for_margins());
+    TRY(check_ends());
+    if (query_.windows && !select_.uses_previous()) TRY(lake.plan(checkpoints_, first_, !stored.empty()));
     TRY(fit_into_log(outbox, stop));
     for (Checkpoint& checkpoint : checkpoints_) checkpoint.split = query_.split;
     edits_.stamp(checkpoints_);
@@ -187,6 +193,18 @@ class Resumption {
     return Ok{};
   }
 
+  // What a query without results has not counted yet, no correction can miss. One that has lost its offsets may have
+  // counted any import.
+  void note_beginnings(const rdkafka::GroupOffsets& stored) {
+    const bool has_lost_offsets = stored.empty() && newest_result_ != no_time;
+    for (std::size_t i = 0; i < checkpoints_.size(); ++i) {
+      if (has_lost_offsets)
+        checkpoints_[i].undone = 0;
+      else if (!stored.contains(task_.inputs[i]))
+        checkpoints_[i].began = checkpoints_[i].oldest = io::wall_now().value();
+    }
+  }
+
   // A partition that was added later has no offset, and is read from its beginning.
   Status start_from(const rdkafka::GroupOffsets& stored) {
     for (const Place& place : task_.inputs) {
@@ -296,23 +314,60 @@ class Resumption {
     return Ok{};
   }
 
-  Status fit_into_log(Outbox& outbox, const std::atomic<bool>& stop) {
+  // The time from which the partition still has all records. Those that the query has not read are taken to be in
+  // order.
+  Result<Millis> whole_from(const Place& place, const Checkpoint& checkpoint, const std::atomic<bool>& stop) {
+    const auto read = newest_deleted(reader_, task_, place, first_.at(place), checkpoint);
+    TRY(read);
+    if (checkpoint.offset >= first_.at(place)) return *read + 1;
+    const auto oldest = first_time(place, stop);
+    const auto policy = retention_policy(reader_, place.topic, task_.environment.kafka);
+    TRY(oldest);
+    TRY(policy);
+    const Millis age = policy->by_age_only ? policy->age_max.value_or(end_of_time) : end_of_time;
+    return std::max(*read + 1, std::min(*oldest, io::wall_now().value() - (age == end_of_time ? 0 : age)));
+  }
+
+  // A window that has lost records of its own gets no result. One that lacks only a part of its margins does, since
+  // an alarm would otherwise be silent for as long as it looks back; but that must not replace an early one.
+  Status withhold_partial(const Place& place, Checkpoint& checkpoint, const std::atomic<bool>& stop) {
+    const auto from = whole_from(place, checkpoint, stop);
+    TRY(from);
+    const Windows& windows = query_.windows;
+    const Millis begun_until = query_.early > 0 ? windows.next(io::wall_now().value()) : no_time;
+    const Millis partial =
+        windows.first_from(std::max(*from, std::min(needs_nothing_before(query_, place.topic, *from), begun_until)));
+    if (partial > std::max<Millis>(checkpoint.open, 0)) checkpoint.partial = std::max(checkpoint.partial, partial);
+    return Ok{};
+  }
+
+  Status check_ends() {
     const auto ends = offsets_from(reader_, task_.inputs, end_of_time);
     if (!ends) return ends.error();
     for (std::size_t i = 0; i < checkpoints_.size(); ++i) {
       Checkpoint& checkpoint = checkpoints_[i];
       const Place& place = task_.inputs[i];
-      const std::int64_t first = first_.at(place);
       if (checkpoint.offset > ends->at(place))
         return Error{Code::corrupt, fmt::format("{}-{} ends at offset {}, but the query has read it to {}; if the "
                                                 "topic was replaced, delete the group {}",
                                                 place.topic, place.partition, ends->at(place), checkpoint.offset,
                                                 offsets_group(query_))};
       checkpoint.again = std::min(checkpoint.again, ends->at(place));
+    }
+    return Ok{};
+  }
+
+  Status fit_into_log(Outbox& outbox, const std::atomic<bool>& stop) {
+    const bool can_withhold = query_.windows && !select_.uses_previous();
+    for (std::size_t i = 0; i < checkpoints_.size(); ++i) {
+      Checkpoint& checkpoint = checkpoints_[i];
+      const Place& place = task_.inputs[i];
+      const std::int64_t first = first_.at(place);
       if (checkpoint.from >= first) continue;
+      if (can_withhold) TRY(withhold_partial(place, checkpoint, stop));
       const std::string reason =
-          fmt::format("retention deleted offsets {} to {} while the query needed them; results lack these records",
-                      checkpoint.from, first - 1);
+          fmt::format("retention deleted offsets {} to {} while the query needed them; {}", checkpoint.from, first - 1,
+                      can_withhold ? "their windows get no further result" : "results lack these records");
       LOG(warning, "{}: {}-{}: {}", task_.name(), place.topic, place.partition, reason);
       outbox.dead_letters.push_back(dead_letter_json(query_, {reason, place.topic, place.partition, checkpoint.from}));
       TRY(doubt_deleted(place, checkpoint, outbox, stop));
@@ -338,9 +393,9 @@ class Resumption {
 }  // namespace
 
 Result<std::vector<Checkpoint>> resume(const Assignment& task, KafkaReader& reader, const rdkafka::GroupOffsets& stored,
-                                       Select& select, const InputIds& ids, ResultMarks& marks, Outbox& outbox,
-                                       const std::atomic<bool>& stop) {
-  return Resumption(task, reader, select, ids).run(stored, marks, outbox, stop);
+                                       Select& select, const InputIds& ids, ResultMarks& marks, LakeStart& lake,
+                                       Outbox& outbox, const std::atomic<bool>& stop) {
+  return Resumption(task, reader, select, ids).run(stored, marks, lake, outbox, stop);
 }
 
 }  // namespace edgelog::streams

@@ -28,7 +28,7 @@ Result<RetentionPolicy> retention_policy(KafkaReader& reader, const std::string&
 }
 
 // Beyond what a window reads, the log needs room for the outage of a site: a day, or for short windows their reach.
-Result<std::string> too_short_retention(KafkaReader& reader, const Assignment& task) {
+Result<std::string> too_short_retention(KafkaReader& reader, const Assignment& task, Lake* lake) {
   constexpr Millis outage_min = 86'400'000, hour = 3'600'000;
   const Query& query = task.query;
   for (const std::string& topic : query.windows ? query.topics() : std::vector<std::string>()) {
@@ -38,6 +38,8 @@ Result<std::string> too_short_retention(KafkaReader& reader, const Assignment& t
     if (!policy) return policy.error();
     const bool compacts_early = policy->compaction_lag.value_or(end_of_time) < needed;
     if (!compacts_early && (!policy->deletes || policy->age_max.value_or(end_of_time) >= needed)) continue;
+    const Result<bool> is_kept = lake == nullptr ? false : lake->keeps(topic);
+    if (!is_kept || *is_kept) continue;  // A log that does not answer is reported elsewhere.
     const auto text_of_span = [](Millis span) { return config::write_duration(milliseconds(span)); };
     const Millis advised = needed > hour ? (needed + outage_min - 1) / outage_min * outage_min : hour;
     const std::string as_table =
@@ -56,7 +58,7 @@ Result<std::string> too_short_retention(KafkaReader& reader, const Assignment& t
         margin > 0 ? "a view looks back " + text_of_span(margin) : "its windows are " + query.grid, topic,
         text_of_span(compacts_early ? *policy->compaction_lag : *policy->age_max),
         compacts_early ? "min.compaction.lag.ms" : "retention.ms", text_of_span(advised),
-        margin > 0 ? "look back less" : "compute them from the results of shorter windows");
+        margin > 0 ? "look back less" : "keep the topic in a lake");
   }
   return std::string();
 }
@@ -76,11 +78,11 @@ Result<Millis> Retention::complete_from(const Engine& engine, Duration age_max) 
     const std::int64_t start = starts->at(place);
     const Checkpoint checkpoint = engine.checkpoint(i);
     ahead = std::max(ahead, checkpoint.ahead);
-    expiry_.fixed_until = std::max(expiry_.fixed_until, checkpoint.frozen);
+    expiry_.fixed_until = std::max({expiry_.fixed_until, checkpoint.frozen, checkpoint.partial});
     const std::int64_t first_used =
         margin_before(task_.query, place.topic) + task_.query.silence > 0 ? 0 : checkpoint.origin;
     if (start <= first_used || std::exchange(log_starts_[place], start) == start) continue;
-    const auto newest = newest_deleted(place, start, checkpoint);
+    const auto newest = newest_deleted(*reader_, task_, place, start, checkpoint);
     if (!newest) return newest.error();
     expiry_.complete_from =
         std::max(expiry_.complete_from, needs_nothing_before(task_.query, place.topic, *newest + 1));
@@ -92,6 +94,49 @@ Result<Millis> Retention::complete_from(const Engine& engine, Duration age_max) 
   expiry_.complete_from = std::max(expiry_.complete_from, expiry_.fixed_until);
   checked_ = io::boottime_now();
   return expiry_.complete_from;
+}
+
+Result<Millis> Retention::correctable_from(const Engine& engine, Lake& lake) {
+  TRY(complete_from(engine, seconds(5)));
+  Millis from = expiry_.fixed_until;
+  for (const auto& [topic, deleted_until] : expiry_.deleted_until) {
+    const auto is_kept = lake.keeps(topic);
+    TRY(is_kept);
+    if (!*is_kept) from = std::max(from, needs_nothing_before(task_.query, topic, deleted_until));
+  }
+  return from;
+}
+
+std::vector<std::string> Retention::shortened_topics() const {
+  std::vector<std::string> topics;
+  for (const auto& [topic, deleted_until] : expiry_.deleted_until) topics.push_back(topic);
+  return topics;
+}
+
+Millis Retention::complete_from(const Engine& engine, const LakePass& tables) const {
+  Millis from = expiry_.fixed_until;
+  for (const auto& [topic, deleted_until] : expiry_.deleted_until) {
+    const Millis lacks_until = tables.has(topic)
+                                   ? std::min(deleted_until, tables.lacks_until(topic, engine.checkpoint(0).began))
+                                   : deleted_until;
+    if (lacks_until != no_time) from = std::max(from, needs_nothing_before(task_.query, topic, lacks_until));
+  }
+  return from;
+}
+
+Millis Retention::untouched_before(const Engine& engine, const LakePass* tables) const {
+  Millis oldest = end_of_time;
+  for (std::size_t i = 0; i < task_.inputs.size(); ++i) {
+    const Place& place = task_.inputs[i];
+    const Checkpoint checkpoint = engine.checkpoint(i);
+    const auto start = log_starts_.find(place);
+    if (start == log_starts_.end()) continue;
+    const bool is_in_lake = tables != nullptr && tables->has(place.topic) &&
+                            tables->lacks_until(place.topic, checkpoint.began) <= checkpoint.past_arrived;
+    if (checkpoint.past_from >= 0 && checkpoint.past_from < start->second && !is_in_lake) return no_time;
+    oldest = std::min(oldest, checkpoint.oldest);
+  }
+  return oldest == no_time ? no_time : task_.query.windows.first_containing(oldest - task_.query.after);
 }
 
 // A sink may still have a result that its topic has lost, and a smaller one must not replace it there.
@@ -126,8 +171,9 @@ Status Retention::allow_for_compaction(Millis ahead) {
 
 // Kafka does not say what it has deleted. retention.ms is a bound if records were deleted by age alone. The timeline
 // always gives one, but a coarse one where many records were late.
-Result<Millis> Retention::newest_deleted(const Place& place, std::int64_t log_start, const Checkpoint& checkpoint) {
-  auto scan = Scan::between(*reader_, {{place, log_start}}, {{place, checkpoint.offset}});
+Result<Millis> newest_deleted(KafkaReader& reader, const Assignment& task, const Place& place, std::int64_t log_start,
+                              const Checkpoint& checkpoint) {
+  auto scan = Scan::between(reader, {{place, log_start}}, {{place, checkpoint.offset}});
   if (!scan) return scan.error();
   std::optional<Millis> oldest;
   Timeline::Bounds deleted;
@@ -138,9 +184,9 @@ Result<Millis> Retention::newest_deleted(const Place& place, std::int64_t log_st
     return Ok{};
   };
   while (!oldest && !scan->done()) TRY(scan->step(note_first, milliseconds(100)));
-  TRY(reader_->read_from({}));
+  TRY(reader.read_from({}));
 
-  const auto policy = retention_policy(*reader_, place.topic, task_.environment.kafka);
+  const auto policy = retention_policy(reader, place.topic, task.environment.kafka);
   if (!policy) return policy.error();
   const bool ages = policy->age_max.value_or(end_of_time) != end_of_time;
   const Millis expired = ages ? io::wall_now().value() - *policy->age_max : no_time;

@@ -8,6 +8,7 @@
 #include "streams/engine/engine.h"
 #include "streams/engine/site_histories.h"
 #include "streams/kafka/assignment.h"
+#include "streams/lake/lake.h"
 
 namespace edgelog::streams {
 
@@ -21,8 +22,13 @@ struct RetentionPolicy {
 
 Result<RetentionPolicy> retention_policy(KafkaReader& reader, const std::string& topic, const KafkaSettings& kafka);
 
-// Names a topic that deletes records too soon for late ones to correct their windows; empty if there is none.
-Result<std::string> too_short_retention(KafkaReader& reader, const Assignment& task);
+// Names a topic that deletes records too soon for late ones to correct their windows; empty if there is none. `lake` is
+// null for a query that reads none.
+Result<std::string> too_short_retention(KafkaReader& reader, const Assignment& task, Lake* lake);
+
+// No record that the query has read, and that lay before `log_start`, has a later time.
+Result<Millis> newest_deleted(KafkaReader& reader, const Assignment& task, const Place& place, std::int64_t log_start,
+                              const Checkpoint& checkpoint);
 
 class Retention {
  public:
@@ -32,10 +38,19 @@ class Retention {
   Result<Millis> complete_from(const Engine& engine, Duration age_max);
   // The same in detail, and as it is now.
   Result<Expiry> expiry(const Engine& engine);
+  // The same as complete_from(), if lakes have all records of the topics that they keep.
+  Result<Millis> correctable_from(const Engine& engine, Lake& lake);
+
+  // These three go by the last complete_from().
+  std::vector<std::string> shortened_topics() const;
+  // The same as complete_from(), with the rows of these tables.
+  Millis complete_from(const Engine& engine, const LakePass& tables) const;
+  // Earlier windows are complete too, because they are older than all deleted records: only an import has reached them.
+  // `tables` may be null.
+  Millis untouched_before(const Engine& engine, const LakePass* tables) const;
 
  private:
   Status allow_for_compaction(Millis ahead);
-  Result<Millis> newest_deleted(const Place& place, std::int64_t log_start, const Checkpoint& checkpoint);
 
   const Assignment& task_;
   std::unique_ptr<KafkaReader> reader_;  // opened on first use

@@ -9,7 +9,6 @@
 #include <utility>
 
 #include "common/io/loop.h"
-#include "common/text/uncertain_time.h"
 #include "streams/query/reach.h"
 
 namespace edgelog::streams {
@@ -62,6 +61,22 @@ Result<std::vector<Place>> input_partitions(KafkaReader& reader, const Query& qu
   return all;
 }
 
+namespace {
+
+// librdkafka parses the headers again for each question about a record that has none, so this asks once.
+EventHeaders event_headers_of(const Record& record) {
+  EventHeaders headers;
+  rd_kafka_headers_t* list = nullptr;
+  if (rd_kafka_message_headers(static_cast<const rd_kafka_message_t*>(record.owner.get()), &list)) return headers;
+  const char* name = nullptr;
+  const void* value = nullptr;
+  for (std::size_t i = 0, size = 0; !rd_kafka_header_get_all(list, i, &name, &value, &size); ++i)
+    headers.note(name, value == nullptr ? "" : std::string_view(static_cast<const char*>(value), size));
+  return headers;
+}
+
+}  // namespace
+
 Event event_of(const Query& query, const KafkaReader& reader, const Record& record) {
   const Place& place = reader.place(record.place);
   Event event;
@@ -71,21 +86,7 @@ Event event_of(const Query& query, const KafkaReader& reader, const Record& reco
   event.key = record.key.value_or("");
   event.value = record.value;
   while (event.source + 1 < query.sources.size() && query.sources[event.source].topic != place.topic) ++event.source;
-  if (query.reads_time_headers()) {
-    using Names = text::TimeHeaders;
-    const std::string clock = reader.header(record, Names::clock_name),
-                      taken = reader.header(record, Names::taken_name);
-    const std::string time = clock.empty() ? "" : reader.header(record, Names::time_name);
-    static const std::string uncertain = text::uncertain_header;  // It is too long to be built for each record.
-    const bool is_marked = (query.names_times || query.is_question()) && !reader.header(record, uncertain).empty();
-    event.use_time_headers(query.time_source, {clock, time, taken}, is_marked);
-  }
-  if (event.looks_like_result())
-    event.use_result_headers(reader.header(record, task_header), reader.header(record, row_header));
-  if (!event.revision && record.at_ms % source_timestamp_step == 0)
-    if (const std::string relayed = reader.header(record, source_header); !relayed.empty())
-      event.use_source_header(query, relayed);
-  event.use_time_field(query);
+  event.use_headers(query, event.may_need_headers(query) ? event_headers_of(record) : EventHeaders{});
   return event;
 }
 

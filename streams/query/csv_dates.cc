@@ -64,13 +64,10 @@ Result<std::string> DateColumn::decide(DateUse use, std::string_view order, std:
                                             "it for dates; write date({0}) everywhere, or trim({0}) for texts; "
                                             R"(a query file can give the table dates = "day-first" or "month-first")",
                                             column)};
-  if (by_file || !as_text || !use.compares) return std::string();
-  const std::string trap = fmt::format(
-      "column {} is compared as text and not as dates, because the SELECT also takes it apart; use strftime() for its "
-      "parts",
-      column);
-  if (use.strict) return Error{Code::invalid, trap};
-  return fmt::format(R"({}, or give the table fields = {{ "{}" = "text" }})", trap, column);
+  if (by_file || !as_text || !use.compares || !use.strict) return std::string();
+  return Error{Code::invalid, fmt::format("column {} is compared as text and not as dates, because the SELECT also "
+                                          "takes it apart; use strftime() for its parts",
+                                          column)};
 }
 
 Status DateColumn::convert(std::string_view cell, std::string_view column, std::string& row) const {

@@ -18,6 +18,7 @@ inline constexpr const char* row_header = "edgelog.row";
 inline constexpr const char* replaces_header = "edgelog.replaces";
 inline constexpr const char* correction_header = "edgelog.correction";  // so that it is taken for no command
 inline constexpr const char* windows_header = "edgelog.windows";        // Query::grid, on a sample of the results
+inline constexpr const char* rules_header = "edgelog.rules";            // rules_text(), on the same sample
 inline constexpr const char* mark_header = "edgelog.mark";              // core/marks.h
 inline constexpr const char* again_header = "edgelog.again";            // core/replay.h
 inline constexpr const char* source_header = "edgelog.relay";           // engine/relay.h
@@ -41,7 +42,13 @@ struct Output {
   std::uint32_t basis = 0;     // see basis_header; 0: none
   std::uint64_t source = 0;  // without windows: names the result of another query's window that it stems from; 0: none
   Millis absence = 0;        // see absence_header; 0: it rests on no missing event
+  bool again = false;        // Only records of the past have caused it, so it gets again_header.
 };
+
+// Its `time` and `strict`, such as "event,strict" or "record,lenient".
+inline std::string rules_text(const Query& query) {
+  return std::string(name_of(query.time_source)) + (query.strict ? ",strict" : ",lenient");
+}
 
 // Says that a corrected window no longer has a result for `key`.
 Output retraction(std::string key, Millis window);

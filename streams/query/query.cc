@@ -108,7 +108,8 @@ Result<Query> read_query(const config::Document& document, const std::string& pa
   for (const char* column : {"event_time", "arrival_time", "time_uncertain"})
     query.names_times |= text::lower_case(query.sql).find(column) != std::string::npos;
   query.nulls_last = root.choice("nulls", "least", {"least", "last"}) == "last";
-  query.strict = root.boolean("strict", false);
+  query.has_default_strict = !root.has("strict");
+  query.strict = root.boolean("strict", true);
   query.to = root.text("to", "");
   check_topic(root, "to", query.to);
   query.split = root.boolean("split", false);

@@ -30,6 +30,8 @@ struct Field {
 
 // What gives a record its time_ms, unless a field does. `event` and `arrival` are the lake's two times.
 enum class TimeSource : unsigned char { record, device, event, arrival };
+std::string_view name_of(TimeSource source);
+std::optional<TimeSource> time_source_named(std::string_view name);
 
 // The member of a record's value that holds its event time.
 struct TimeField {
@@ -56,8 +58,16 @@ struct Source {
   bool reads_before_start() const { return around || silence > 0; }
 };
 
+// A duration, or a number of weeks or months.
+struct Length {
+  enum class Unit : unsigned char { clock, weeks, months };
+  Millis millis = 0;
+  Unit unit = Unit::clock;
+};
+
 struct SessionSpec {
   Millis gap = 0;  // 0: the query has no sessions
+  Length length;   // of `cut`
   Windows cut;     // no session continues from one of these into the next
 
   explicit operator bool() const { return gap > 0; }
@@ -83,6 +93,7 @@ struct Query {
   std::string to;
   std::string alarm;  // the title of the alarms that its results raise; empty: they raise none
 
+  Length size, every;
   Windows windows;
   std::optional<Zone> zone;
   std::string zone_name;
@@ -91,13 +102,14 @@ struct Query {
   SessionSpec session;
   Millis after = 0;  // how far a window looks beyond its end, in any source
   Millis wait = 0, late = 0, keep = 0, early = 0;
-  Millis silence = 0;   // 0 unless the SELECT calls consumption()
-  bool strict = false;  // The SELECT means what it would mean in a question.
-  TimeSource time_source = TimeSource::record;
+  Millis silence = 0;  // 0 unless the SELECT calls consumption()
+  bool strict = true;  // The SELECT means what it would mean in a question.
+  TimeSource time_source = TimeSource::event;
   std::optional<TimeSource> former_time;  // Where the query has run with this one, it keeps it.
-  bool has_default_time = false;          // Its file has no `time`.
-  bool names_times = false;               // the SELECT may read event_time or arrival_time
-  bool nulls_last = false;                // in ORDER BY, unless a term says otherwise
+  // What the file leaves open, a query that has run keeps as it was; see runtime/defaults.h.
+  bool has_default_time = false, has_default_strict = false;
+  bool names_times = false;  // the SELECT may read event_time or arrival_time
+  bool nulls_last = false;   // in ORDER BY, unless a term says otherwise
   bool empty = false, split = false;
   bool start_latest = false;
   Millis start = no_time;
@@ -109,6 +121,10 @@ struct Query {
 
   bool is_question() const { return asked_at != no_time; }
   bool reads_time_headers() const { return names_times || time_source != TimeSource::record; }
+  // Whether its windows are days, weeks or months, and its file does not say in which zone.
+  bool lacks_zone() const;
+  // Lays the windows out in that zone. False if it is unknown.
+  bool set_zone(const std::string& known_name);
   std::vector<std::string> topics() const;  // of the sources, each once
   // How much of one set of rows stays in memory; the rest goes to scratch files.
   std::size_t resident_bytes_max() const { return memory / resident_share; }

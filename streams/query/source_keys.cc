@@ -55,20 +55,19 @@ TimeField read_time_field(const config::Table& times, const std::string& topic) 
 void read_former_time(const config::Table& root, Query& query) {
   const std::string name = root.text("former_time", "");
   if (name.empty()) return;
-  const auto found = std::ranges::find(time_source_names, name);
-  if (found == time_source_names.end() || root.is_table("time"))
+  query.former_time = time_source_named(name);
+  if (!query.former_time || root.is_table("time"))
     root.refuse("former_time", R"("event", "arrival", "record" or "device", beside a `time` that is one of these)");
-  else
-    query.former_time = static_cast<TimeSource>(found - time_source_names.begin());
 }
 
+// An alarm on windows may watch for a missing event, and a device with a slow clock would raise it too soon.
 void read_time_keys(const config::Table& root, Query& query) {
   read_former_time(root, query);
-  query.has_default_time = !root.has("time");
+  query.has_default_time = !root.has("time") || root.is_table("time");
+  query.time_source = root.has("alarm") && root.has("window") ? TimeSource::record : TimeSource::event;
   if (!root.is_table("time")) {
-    const std::string time = root.text("time", "record");
-    if (const auto found = std::ranges::find(time_source_names, time); found != time_source_names.end())
-      query.time_source = static_cast<TimeSource>(found - time_source_names.begin());
+    if (const auto named = time_source_named(root.text("time", std::string(name_of(query.time_source)))))
+      query.time_source = *named;
     else
       root.refuse("time",
                   R"("event", "arrival", "record", "device", or a field of each topic: time.climate = "measured_at")");
@@ -87,6 +86,14 @@ void read_time_keys(const config::Table& root, Query& query) {
 }  // namespace
 
 std::string_view name_of(Type type) { return type_names[static_cast<std::size_t>(type)]; }
+
+std::string_view name_of(TimeSource source) { return time_source_names[static_cast<std::size_t>(source)]; }
+
+std::optional<TimeSource> time_source_named(std::string_view name) {
+  const auto* const found = std::ranges::find(time_source_names, name);
+  if (found == time_source_names.end()) return std::nullopt;
+  return static_cast<TimeSource>(found - time_source_names.begin());
+}
 
 bool is_name(std::string_view name, std::string_view punctuation) {
   return !name.empty() && name.size() <= 200 && std::all_of(name.begin(), name.end(), [&](char c) {

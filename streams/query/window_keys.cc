@@ -12,13 +12,6 @@ namespace {
 constexpr Millis panes_per_window_max = 1'440;
 constexpr Millis usual_month_ms = 30 * day_ms;
 
-struct Length {
-  enum class Unit : unsigned char { clock, weeks, months };
-  Millis millis = 0;
-  Unit unit = Unit::clock;
-};
-
-// A duration, or a number of weeks or months.
 Length read_length(const config::Table& table, std::string_view key, Length fallback) {
   if (!table.has(key)) return fallback;
   const auto value = table.scalar(key);
@@ -61,6 +54,14 @@ std::string length_text(Length length) {
   return config::write_duration(milliseconds(length.millis));
 }
 
+void lay_out_windows(Query& query) {
+  query.windows = windows_of_length(query.size, query.every, query.zone);
+  query.grid = length_text(query.size);
+  if (length_text(query.every) != query.grid) query.grid += " every " + length_text(query.every);
+  if (query.zone && query.zone_name != "UTC") query.grid += " in " + query.zone_name;
+  if (query.session) query.session.cut = windows_of_length(query.session.length, query.session.length, query.zone);
+}
+
 void read_lengths(const config::Table& root, Query& query) {
   const Length size = read_length(root, "window", {1'000}), every = read_length(root, "every", size);
   if (size.millis < 100)
@@ -70,16 +71,15 @@ void read_lengths(const config::Table& root, Query& query) {
   else if (every.millis < 100 || size.millis % every.millis != 0 || size.millis / every.millis > panes_per_window_max)
     root.refuse("every", fmt::format("at least 100ms, and a duration that divides the window into 1 to {} equal parts",
                                      panes_per_window_max));
-  query.windows = windows_of_length(size, every, query.zone);
-  query.grid = length_text(size);
-  if (length_text(every) != query.grid) query.grid += " every " + length_text(every);
-  if (query.zone && query.zone_name != "UTC") query.grid += " in " + query.zone_name;
+  query.size = size;
+  query.every = every;
+  lay_out_windows(query);
 }
 
 void read_session(const config::Table& root, Query& query) {
   const config::Table table = root.table("session");
   const Length cut = read_length(table, "cut", {day_ms});
-  query.session = {to_millis(table.duration("gap", Duration{})), windows_of_length(cut, cut, query.zone)};
+  query.session = {to_millis(table.duration("gap", Duration{})), cut, windows_of_length(cut, cut, query.zone)};
   if (query.session.gap <= 0) root.refuse("session", R"(the pause that ends a session: session = { gap = "15m" })");
   if (cut.millis <= query.session.gap) table.refuse("cut", R"(more than the gap; the default is "1d")");
   if (query.windows.every != query.windows.size)
@@ -101,6 +101,15 @@ void read_early(const config::Table& root, Query& query) {
 }
 
 }  // namespace
+
+bool Query::lacks_zone() const { return windows && !zone && windows.every % day_ms == 0; }
+
+bool Query::set_zone(const std::string& known_name) {
+  zone = Zone::named(known_name);
+  zone_name = known_name;
+  if (windows) lay_out_windows(*this);
+  return zone.has_value();
+}
 
 Millis read_span(const config::Table& table, std::string_view key, Millis fallback) {
   const Length length = read_length(table, key, {fallback});

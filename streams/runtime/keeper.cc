@@ -1,6 +1,7 @@
 #include "streams/runtime/keeper.h"
 
 #include "common/io/loop.h"
+#include "common/text/history.h"
 #include "common/worker/wait.h"
 #include "streams/engine/relay.h"
 #include "streams/runtime/kept_results.h"
@@ -63,7 +64,8 @@ Status copy_batch(const Query& query, KafkaReader& reader, KeptResults& kept, st
   if (records.empty() || reader.outages() != outages) return Ok{};
   std::vector<Output> results;
   for (const Record& record : records)
-    if (record.value && written_by(query, reader, record)) results.push_back(result_to_keep(reader, record));
+    if (record.value && written_by(query, reader, record) && !text::is_history(reader, record))
+      results.push_back(result_to_keep(reader, record));
   return kept.store(results, reader.positions(), io::wall_now().value());
 }
 

@@ -20,6 +20,7 @@ struct Progress {
     std::int64_t offset = 0, lag = 0;
   };
   std::string guarantee;  // empty until it is known
+  std::string grid;       // likewise; its zone may not be in the file
   std::vector<Input> inputs;
   Millis event_time = no_time;
   std::int64_t rows = 0, scratch_bytes = 0, dirty_windows = 0;

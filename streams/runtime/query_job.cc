@@ -18,6 +18,14 @@ std::int32_t count_partitions(const std::vector<Place>& places, const Source& so
       std::count_if(places.begin(), places.end(), [&](const Place& place) { return place.topic == source.topic; }));
 }
 
+// Only its task learns whether the query has run without being strict.
+Status check_select(Query query, const std::string& directory, const std::atomic<bool>& stop) {
+  const auto select = open_select(query, directory, stop);
+  if (select) return Ok{};
+  query.strict = false;
+  return query.has_default_strict && open_select(query, directory, stop) ? Status(Ok{}) : Status(select.error());
+}
+
 }  // namespace
 
 QueryJob::QueryJob(const Environment& environment, Query query, http::Readiness& readiness)
@@ -47,7 +55,7 @@ void QueryJob::stop() {
 }
 
 Status QueryJob::run(const std::atomic<bool>& stop) {
-  TRY(open_select(query_, environment_.data, stop));  // an instance that cannot run the query must not be given it
+  TRY(check_select(query_, environment_.data, stop));  // an instance that cannot run the query must not be given it
   TRY(wait_for_topics(stop));
   if (stop) return Ok{};
   const auto member = join();

@@ -19,6 +19,7 @@ void add_task(Summary& sum, const TaskJob& task, bool first) {
   const Progress part = task.progress();
   if (sum.status.state == "assigned" || sum.status.state == "running") sum.status = task.status();
   if (!part.guarantee.empty()) sum.guarantee = part.guarantee;
+  if (!part.grid.empty()) sum.grid = part.grid;
   if (!part.last_error.empty()) sum.last_error = part.last_error;
   if (!part.warning.empty()) sum.warning = part.warning;
   for (const Progress::Input& input : part.inputs) sum.lag += sum.inputs.emplace_back(input).lag;
@@ -88,8 +89,9 @@ std::string query_json(const std::string& name, const Catalog::Entry& entry, boo
   std::vector<std::string> tables;
   for (const TableSpec& table : query.tables)
     if (!table.topic.empty()) tables.push_back(table.topic);
-  text += fmt::format(R"(,"tables":{},"window":{})", json_array(tables, topic),
-                      json::quoted(query.grid == "none" ? "" : query.grid));
+  const std::string& grid = sum.grid.empty() ? query.grid : sum.grid;
+  text +=
+      fmt::format(R"(,"tables":{},"window":{})", json_array(tables, topic), json::quoted(grid == "none" ? "" : grid));
   text += fmt::format(R"(,"lag":{},"event_time_ms":{},"dirty_windows":{})", sum.lag,
                       sum.event_time == no_time ? "null" : std::to_string(sum.event_time), sum.dirty_windows);
   text += fmt::format(R"(,"records":{},"results":{},"late":{},"dead_letters":{})", totals.records.load(),

@@ -2,6 +2,7 @@
 
 #include "common/base/log.h"
 #include "common/io/loop.h"
+#include "common/text/iso8601.h"
 #include "streams/kafka/resume.h"
 
 namespace edgelog::streams {
@@ -54,24 +55,34 @@ Status Task::open() {
   evaluator_.emplace(query_, *select_).use_batches();
   const auto stored = publisher_->committed();
   if (!stored) return stored.error();
+  LakeStart lake(task_, *reader_, lake_);
   const auto checkpoints = resume(task_, *reader_, *stored, *select_, publisher_->input_ids(), publisher_->marks(),
-                                  evaluator_->outbox(), stop_);
+                                  lake, evaluator_->outbox(), stop_);
   if (!checkpoints) return checkpoints.error();
   doubts_.emplace(*evaluator_, *checkpoints, stored->empty() && query_.start_latest ? io::wall_now().value() : no_time);
-  engine_.emplace(*evaluator_, *checkpoints, environment.data,
-                  [this] { return retention_.complete_from(*engine_, seconds(5)); });
+  TRY(start_engine(*checkpoints, lake));
+  is_read_ = environment.links()->is_read(query_.name);
+  return commit();  // fixes the place that start = "latest" means
+}
+
+Status Task::start_engine(const std::vector<Checkpoint>& checkpoints, LakeStart& lake) {
+  imports_.emplace(task_, select_->uses_previous(), checkpoints, stop_);
+  engine_.emplace(*evaluator_, checkpoints, task_.environment.data,
+                  [this] { return retention_.correctable_from(*engine_, lake_); });
   engine_->read_in_passes(backlog_);
   if (query_.early > 0) TRY(read_early_results());
-  upstream_.emplace(task_, *reader_, *checkpoints);
-  feed_.emplace(task_, *reader_, *engine_, *upstream_, !query_.windows && select_->uses_previous());
-  publisher_->replay() = Replay(*checkpoints, static_cast<bool>(query_.windows));
-  TRY(publisher_->lineage().resume(*checkpoints));
+  auto restored = lake.restore(*engine_, *imports_, stop_);
+  TRY(restored);
+  upstream_.emplace(task_, *reader_, checkpoints);
+  feed_.emplace(task_, *reader_, *engine_, *upstream_, *imports_, !query_.windows && select_->uses_previous());
+  feed_->skip_repeats_of(std::move(*restored));
+  publisher_->replay() = Replay(checkpoints, static_cast<bool>(query_.windows));
+  TRY(publisher_->lineage().resume(checkpoints));
   feed_->follow(
       publisher_->replay(), publisher_->lineage(), [this] { return send(); },
       [this](Millis window) { return recall_relayed(window); });
-  is_read_ = environment.links()->is_read(query_.name);
-  corrector_.emplace(task_, *engine_, *evaluator_, retention_);
-  return commit();  // fixes the place that start = "latest" means
+  corrector_.emplace(task_, *engine_, *evaluator_, retention_, lake_, *imports_);
+  return Ok{};
 }
 
 // Open windows have results already, and only what differs from them may be written.
@@ -111,7 +122,7 @@ Status Task::recall_relayed(Millis window) {
 
 Status Task::run(const Report& report) {
   TRY(open());
-  for (Instant next_report{}; !stop_ && !backlog_.is_over();) {
+  for (Instant next_report{}; !stop_ && !backlog_.is_over() && !has_stale_rows_;) {
     TRY(step());
     if (io::boottime_now() < next_report) continue;
     is_read_ = task_.environment.links()->is_read(query_.name);
@@ -126,9 +137,26 @@ Status Task::run(const Report& report) {
   return commit();
 }
 
+// A correction that is under way has the earlier records too.
+void Task::recompute(Range times) {
+  const bool is_in_engine = engine_->recompute(times);
+  has_stale_rows_ |= is_in_engine || corrector_->active();
+}
+
+Status Task::obey_undos() {
+  const auto undone = imports_->take_undone();
+  TRY(undone);
+  for (const Range times : *undone) recompute(times);
+  return Ok{};
+}
+
 Status Task::step() {
-  TRY(select_->refresh_tables());
-  for (TableFeed& table : tables_) TRY(table.step());
+  TRY(obey_undos());
+  if (has_stale_rows_) return Ok{};
+  if (!engine_->has_baselines()) {
+    TRY(select_->refresh_tables());
+    for (TableFeed& table : tables_) TRY(table.step());
+  }
   // Reading on while windows are due would only pile up rows.
   if (!windows_due_)
     TRY(feed_->step(corrector_->active() ? Duration{} : idle_wait,
@@ -174,7 +202,7 @@ Status Task::preview_windows() {
 
 Status Task::check_retention() {
   if (io::boottime_now() < next_retention_check_ || !feed_->problem().empty()) return Ok{};
-  auto problem = too_short_retention(*reader_, task_);
+  auto problem = too_short_retention(*reader_, task_, select_->uses_previous() ? nullptr : &lake_);
   if (!problem) return problem.error();
   retention_problem_ = std::move(*problem);
   next_retention_check_ =
@@ -205,6 +233,16 @@ Status Task::deliver() {
   return due || awaited ? commit() : Ok{};
 }
 
+// See Correction::keep_to_dependent_keys().
+void Task::mark_positions(std::vector<Output>& results) const {
+  if (!evaluator_->has_tables() || corrector_->dirty().empty()) return;
+  std::vector<std::int64_t> offsets;
+  for (std::size_t i = 0; i < task_.inputs.size(); ++i) offsets.push_back(engine_->position(i));
+  const std::uint32_t mark = position_mark(offsets);
+  for (Output& result : results)
+    if (result.basis == 0) result.basis = mark;
+}
+
 Status Task::send() {
   TRY(evaluator_->run_batch());
   const Engine::Counts counts = engine_->take_counts();
@@ -214,6 +252,7 @@ Status Task::send() {
   Outbox& outbox = evaluator_->outbox();
   if (!outbox.doubts.empty()) doubts_->report(io::wall_now().value());
   if (outbox.size() == 0) return Ok{};
+  mark_positions(outbox.results);
   TRY(publisher_->send(outbox));
   uncommitted_.results += outbox.results.size();
   uncommitted_.dead_letters += outbox.dead_letters.size();
@@ -229,12 +268,14 @@ Status Task::send() {
 Status Task::commit() {
   TRY(send());  // S5
   committed_.clear();
+  engine_->narrow_redo(corrector_->dirty());
 
   const Delivered progress = delivered();
   for (std::size_t i = 0; i < task_.inputs.size(); ++i) {
     Checkpoint& checkpoint = committed_.emplace_back(engine_->checkpoint(i));
     corrector_->stamp(i, checkpoint);
     doubts_->stamp(i, checkpoint);
+    imports_->stamp(checkpoint);
     checkpoint.home = task_.environment.home;
     checkpoint.done = progress.done;
     checkpoint.due = progress.due;
@@ -283,6 +324,12 @@ void Task::update_progress() {
 std::string Task::problem() {
   if (!feed_->problem().empty()) return feed_->problem();
   if (!engine_->complaint().empty()) return query_.path + ": " + engine_->complaint();
+  if (engine_->done() < engine_->partial() && io::wall_now().value() < engine_->partial())
+    return fmt::format(
+        "{}: its windows before {} get no further result, because retention has deleted a part of their records; keep "
+        "its input in a lake, or raise retention.ms beyond the length of a window",
+        query_.path, text::format_iso8601(WallMillis{engine_->partial()}));
+  if (!corrector_->problem().empty()) return query_.path + ": " + corrector_->problem();
   if (!retention_problem_.empty()) return retention_problem_;
   if (std::string problem = upstream_->problem(); !problem.empty()) return problem;
   for (const TableFeed& table : tables_)
@@ -293,7 +340,7 @@ std::string Task::problem() {
 
 std::string Task::warning() const {
   if (std::string doubt = select_->doubt(); !doubt.empty()) return doubt;
-  return upstream_->warning().empty() ? feed_->warning() : upstream_->warning();
+  return upstream_->warning();
 }
 
 }  // namespace edgelog::streams

@@ -8,6 +8,7 @@
 
 #include "streams/kafka/corrector.h"
 #include "streams/kafka/feed.h"
+#include "streams/kafka/lake_start.h"
 #include "streams/kafka/publisher.h"
 #include "streams/kafka/table_feed.h"
 #include "streams/runtime/progress.h"
@@ -26,9 +27,10 @@ class Task {
         totals_(totals),
         progress_(progress),
         stop_(stop),
+        lake_(task.environment.kafka, task.query),
         retention_(task) {}
 
-  // It also ends, without an error, when a pass over a backlog is over.
+  // It also ends, without an error, when a pass over a backlog is over, or when it has rows that were taken back.
   Status run(const Report& report);
   // Whether it has committed results, or has had nothing left to do.
   bool has_worked() const { return has_worked_; }
@@ -38,7 +40,13 @@ class Task {
     std::uint64_t results = 0, dead_letters = 0;
   };
   Status open();
+  Status start_engine(const std::vector<Checkpoint>& checkpoints, LakeStart& lake);
   Status step();
+  // Corrects all results that rest on records with these times, without raising an alarm. Call it once readers see
+  // the change: that of an undone import, an erasure or a replay. Nothing may be computed before the next commit.
+  void recompute(Range times);
+  Status obey_undos();
+  void mark_positions(std::vector<Output>& results) const;
   Status compute_windows();
   Status read_early_results();
   Status recall_relayed(Millis window);
@@ -64,7 +72,9 @@ class Task {
   std::unique_ptr<Select> select_;
   std::unique_ptr<KafkaReader> reader_;
   std::deque<TableFeed> tables_;
+  Lake lake_;
   Retention retention_;
+  std::optional<Imports> imports_;
   std::optional<Evaluator> evaluator_;
   std::optional<DoubtReports> doubts_;
   std::optional<Engine> engine_;
@@ -80,6 +90,7 @@ class Task {
   bool is_read_ = false;  // by another query
   Uncommitted uncommitted_;
   bool windows_due_ = false, saw_late_ = false, has_worked_ = false;
+  bool has_stale_rows_ = false;
 };
 
 }  // namespace edgelog::streams

@@ -2,7 +2,8 @@
 
 #include "common/base/log.h"
 #include "common/worker/wait.h"
-#include "streams/kafka/edits.h"
+#include "streams/kafka/first_copies.h"
+#include "streams/runtime/defaults.h"
 
 namespace edgelog::streams {
 
@@ -32,7 +33,7 @@ Status TaskJob::run(const std::atomic<bool>& stop) {
     bool worked = false;
     Status status = stop ? Ok{} : run_once(stop, worked);
     if (stop) return Ok{};
-    if (status) continue;  // with the next pass over a backlog
+    if (status) continue;  // with the next pass over a backlog, or without rows that were taken back
     const Error& error = status.error();
     progress_.last_error = error.what;
     shown_.store(progress_);
@@ -44,13 +45,26 @@ Status TaskJob::run(const std::atomic<bool>& stop) {
   }
 }
 
+Status TaskJob::wait_for_tables(const std::atomic<bool>& stop) {
+  FirstCopies copies(task_);
+  for (; !stop; worker::wait_for(milliseconds(500), stop)) {
+    const auto reason = copies.reason_to_wait(stop);
+    TRY(reason);
+    if (reason->empty()) return Ok{};
+    job_.set_state("waiting", *reason);
+  }
+  return Error{Code::closed, "stopped"};
+}
+
 Status TaskJob::run_once(const std::atomic<bool>& stop, bool& worked) {
-  const auto former = with_former_time(task_);
-  if (!former) return former.error();
-  const Assignment assignment{task_.environment, *former ? **former : task_.query, task_.partition, task_.inputs,
-                              task_.topic_partitions};
+  const auto settled = settle_defaults(task_, stop);
+  TRY(settled);
+  TRY(wait_for_tables(stop));
+  progress_.grid = settled->query.grid;
+  const Assignment assignment{task_.environment, settled->query, task_.partition, task_.inputs, task_.topic_partitions};
   Task task(assignment, backlog_, totals_, progress_, stop);
   Status status = task.run([&](const std::string& problem) {
+    if (progress_.warning.empty()) progress_.warning = settled->warning;
     shown_.store(progress_);
     // After a failure, a mere restart is no reason to look healthy.
     if (!problem.empty())

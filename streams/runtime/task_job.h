@@ -28,6 +28,7 @@ class TaskJob {
 
  private:
   Status run(const std::atomic<bool>& stop);
+  Status wait_for_tables(const std::atomic<bool>& stop);
   Status run_once(const std::atomic<bool>& stop, bool& worked);
 
   const Assignment task_;

@@ -1,21 +1,17 @@
 #include "streams/runtime/topic_id.h"
 
-#include <fmt/format.h>
-
 #include "common/base/log.h"
 #include "common/text/base64.h"
-#include "ops/kafka/options.h"
+#include "ops/adapters/worker_login.h"
 #include "ops/kafka/undeleted.h"
 
 namespace edgelog::streams {
 namespace {
 
 Result<ops::Topic> described_topic(const KafkaSettings& kafka, const std::string& topic) {
-  const auto addresses = ops::parse_addresses("brokers", fmt::format("{}", fmt::join(kafka.brokers, ",")));
-  if (!addresses) return addresses.error();
-  const auto security = io::read_kafka_security(kafka.properties);
-  if (!security) return security.error();
-  ops::Cluster cluster({*addresses, milliseconds(kafka.request_ms), *security});
+  const auto login = ops::worker_login(kafka.brokers, kafka.properties, milliseconds(kafka.request_ms));
+  TRY(login);
+  ops::Cluster cluster(*login);
   TRY(cluster.refresh(topic));
   auto found = cluster.topic(topic);
   TRY(found);

@@ -46,13 +46,10 @@ class Draft {
     return query.sql_error(Code::invalid, fmt::format(why, values...), tokens[range.first].at);
   }
 
-  // For a mistake that an earlier release let pass. It refuses a strict query, while any other runs and reports it.
+  // For a mistake that an earlier release let pass, and with which a query may have been running since.
   template <class... Values>
-  Status doubt(TokenRange range, fmt::format_string<const Values&...> why, const Values&... values) {
-    Error error = refuse(range, why, values...);
-    if (query.strict) return error;
-    if (first_doubt.empty()) first_doubt = std::move(error.what);
-    return Ok{};
+  Status refuse_if_strict(TokenRange range, fmt::format_string<const Values&...> why, const Values&... values) const {
+    return query.strict ? Status(refuse(range, why, values...)) : Status(Ok{});
   }
 
   const Query& query;

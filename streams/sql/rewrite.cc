@@ -93,8 +93,9 @@ Status check_outer_name(Draft& draft, const SelectCore& core, const Expression& 
            nullptr;
   });
   if (!is_pointless && (reads_key || !draft.query.is_question())) return Ok{};
-  return draft.doubt(name, "{0} would be the column of the outer SELECT here; write {1}.{0} for that of the topic",
-                     name.name, topic->alias);
+  return draft.refuse_if_strict(name,
+                                "{0} would be the column of the outer SELECT here; write {1}.{0} for that of the topic",
+                                name.name, topic->alias);
 }
 
 class Resolver {
@@ -218,7 +219,6 @@ class Resolver {
     for (const Expression& condition : expression.filter) test_as_number(draft_, condition);
     for (const Expression& term : expression.order) settle_order(draft_, term);
     TRY(check_dates(draft_, database_, expression, parent != nullptr && tests_null(*parent)));
-    TRY(check_ignored_zone(draft_, expression));
     count_calendar_days(draft_, expression);
     TRY(complete_aggregate(draft_, core, expression));
     return merge_partial_rows(draft_, core, expression);

@@ -43,7 +43,6 @@ Status check_joined_dates(const Draft& draft, const SelectCore& core);
 
 // trap_rules.cc
 Status check_join_words(Draft& draft, const FromItem& item);
-Status check_ignored_zone(Draft& draft, const Expression& call);
 
 // question_rules.cc
 void note_compound_order(Draft& draft, const SelectTree& tree);

@@ -52,7 +52,7 @@ Status Select::set_up(const std::string& directory) {
   return Ok{};
 }
 
-// A file that is not strict gets its zone only by naming event_time or arrival_time; see trap_rules.cc.
+// A file that is not strict gets its zone only by naming event_time or arrival_time.
 Status Select::use_zone() {
   if (!query_.zone || zoned_dates_) return Ok{};
   return zoned_dates_.emplace(*query_.zone).replace_functions_of(database_);

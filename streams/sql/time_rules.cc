@@ -66,10 +66,10 @@ Status check_units(Draft& draft, const std::vector<const Expression*>& operands,
   for (const Expression* operand : operands)
     if (const TimeUnit other = compares ? unit_beside_time(*operand) : time_unit_of(*operand);
         other != TimeUnit::none && std::min(other, TimeUnit::days) != std::min(unit, TimeUnit::days))
-      return draft.doubt(*operand,
-                         "{} is {}, but {} is {}; multiply seconds by 1000, or write a condition such as "
-                         "event_time > datetime('now', '-1 hour')",
-                         draft.written(**timed), words_for(unit), draft.written(*operand), words_for(other));
+      return draft.refuse_if_strict(*operand,
+                                    "{} is {}, but {} is {}; multiply seconds by 1000, or write a condition such as "
+                                    "event_time > datetime('now', '-1 hour')",
+                                    draft.written(**timed), words_for(unit), draft.written(*operand), words_for(other));
   return Ok{};
 }
 
@@ -82,8 +82,9 @@ Status check_offsets(Draft& draft, const std::vector<const Expression*>& operand
   if (local == operands.end()) return Ok{};
   for (const Expression* operand : operands)
     if (const auto time = text::parse_iso8601(literal_text(*operand)); time && time->offset_minutes)
-      return draft.doubt(*operand, "{} has no UTC offset, but {} has one; leave it out, or compare with event_time",
-                         draft.written(**local), draft.written(*operand));
+      return draft.refuse_if_strict(*operand,
+                                    "{} has no UTC offset, but {} has one; leave it out, or compare with event_time",
+                                    draft.written(**local), draft.written(*operand));
   return Ok{};
 }
 

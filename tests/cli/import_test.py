@@ -115,7 +115,7 @@ class NoNews(harness.TestCase):
         world.produce('edgelog.watch', [('state', None)])
         world.run(*export('mixed', [2]))
 
-    def test_alarms_latest_values_and_running_queries_stay_as_they_are(self):
+    def test_alarms_and_latest_values_stay_as_they_are_also_behind_a_query(self):
         world.topic('water')
         self.enterContext(Sites('ams'))
         self.start('watch', world.bin / 'edgelog', 'watch', '--brokers', world.brokers, '--admin', f'127.0.0.1:{BASE + 801}')
@@ -139,7 +139,9 @@ class NoNews(harness.TestCase):
         world.produce('water', [event('ams/kitchen', now_ms(), smoke=True, n=-2)])
         until(lambda: ('Smoke', True) in alarms() and -2 in numbers('copy'), alarms)
         self.assertEqual(alarms(), [('Smoke', True), ('Water leak', True)])
-        self.assertEqual(sorted(numbers('copy')), [-2, -1])
+        until(lambda: sorted(numbers('copy')) == [-2, -1, 1, 2, 3], 'the query passes the imports on')
+        marked = [one['value']['n'] for one in world.rows('consume', 'copy') if 'edgelog.import' in one['headers']]
+        self.assertEqual(sorted(marked), [1, 2, 3])
         until(lambda: 'ams/kitchen' in world.run('device', 'list', '--names').stdout, 'the devices are listed')
         devices = {key: json.loads(value) for key, value, _ in world.read('edgelog.devices') if key.startswith('ams/')}
         self.assertNotIn('ams/gone', devices)

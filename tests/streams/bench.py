@@ -16,6 +16,8 @@ produces the result.
 interval join.
 
 `question` times `edgelog query` beside kcat piped into DuckDB, from the start of the command to its last row.
+
+`years` starts a daily average in the lake; bench_years.py has the method.
 """
 
 import csv
@@ -38,6 +40,7 @@ from procs import json_line, programs, say
 from tests.bench import rounds
 from tests.compat import packages
 from tests.e2e import logs
+from tests.streams.bench_years import years
 from tests.streams.stage import Stage, eventually, now
 from tests.support import harness, lake_readers
 
@@ -56,6 +59,7 @@ QUERIES = {
         'window = "1m"',
     ],
 }
+PARTS = [*QUERIES, 'scale', 'question', 'years']
 THREADS = 1  # that process records, on each side; both also have threads for the network
 KEYS = [f'site-{n // 100}/room-{n % 100}' for n in range(DEVICES)]
 TEMPERATURES = [19 + n * 37 % 101 / 10 for n in range(101)]
@@ -290,9 +294,11 @@ def compare(stage, args):
     stage.topic('rooms', **{'cleanup.policy': 'compact'})
     for n, key in enumerate(KEYS):
         stage.send('rooms', json.dumps({'name': f'Room {n}'}), key=key)
-    for part in args.only or [*QUERIES, 'scale', 'question']:
+    for part in args.only or PARTS:
         if part == 'question':
             figures[part] = question(stage, args)
+        elif part == 'years':
+            figures[part] = years(stage, 4 * args.records, args.quick)
         elif part == 'scale':
             figures[part] = {query: scale(stage, query, args.records // 2) for query in ('average', 'interval')}
         else:
@@ -307,7 +313,7 @@ def main():
     parser.add_argument('--base-port', type=int, default=31092)
     parser.add_argument('--log', choices=logs.LOGS, default='cloud-broker')
     parser.add_argument('--records', type=int, default=1_000_000, help='of one round; a multiple of 100,000')
-    parser.add_argument('--only', choices=[*QUERIES, 'scale', 'question'], action='append')
+    parser.add_argument('--only', choices=PARTS, action='append')
     parser.add_argument('--alone', action='store_true', help='without Kafka Streams')
     parser.add_argument('--quick', action='store_true', help='one cold round each, to see that it works')
     args = parser.parse_args()

@@ -79,19 +79,16 @@ class Warnings(TwoServices):
         harness.until(lambda: words in instance.json(f'/queries/{name}').get('reason', ''), words, 240, pause=0.2)
         self.assertEqual(instance.json(f'/queries/{name}')['state'], 'running')
 
-    def test_a_released_file_with_a_trap_is_ready_and_status_names_the_trap(self):
-        self.near.query('anti', 'SELECT key FROM t ANTI JOIN t b USING (key)', *COUNT[1:], 'time = "event"')
-        self.near.query('share', 'SELECT count(*) / 2 AS n FROM t', *COUNT[1:], 'time = "record"')
-        self.near.query('stored', *COUNT)
-        self.near.send('t', {}, TODAY - DAY, headers=[('edgelog.time', str(TODAY - 3 * DAY)), ('edgelog.clock', 'ok')])
+    def test_a_query_with_a_likely_mistake_is_ready_and_status_names_the_mistake(self):
+        self.near.query('share', 'SELECT count(*) / 2 AS n FROM t', *COUNT[1:])
+        self.near.send('t', {}, TODAY - DAY)
         instance = self.near.start()
-        for name, words in (('anti', 'NOT EXISTS'), ('share', 'dropped its fraction'), ('stored', 'when they arrived')):
-            self.warns(instance, name, words)
+        self.warns(instance, 'share', 'dropped its fraction')
         instance.await_ready()
-        self.assertIn('edgelog_streams_warning{query="anti"} 1', instance.get('/metrics')[1])
+        self.assertIn('edgelog_streams_warning{query="share"} 1', instance.get('/metrics')[1])
         status = self.call('edgelog', 'status', '--brokers', self.near.brokers, '--workers', instance.url[7:]).stdout
         self.assertNotIn('not running', status)
-        self.assertRegex(status, '(?s)3 queries running with a warning.*ANTI')
+        self.assertRegex(status, '(?s)running with a warning.*fraction')
 
     def test_a_cast_or_a_division_that_changes_a_value_is_named(self):
         fields = 'from.t = { x = "number", wh = "integer" }'
@@ -114,7 +111,7 @@ class Warnings(TwoServices):
 
     def test_windows_that_cut_through_those_of_another_service_are_named(self):
         self.near.query('kept', *COUNT[:2], 'window = "1d"', 'zone = "Asia/Kolkata"')
-        self.far.query('days', *TICKS[:2], 'window = "1d"')
+        self.far.query('days', *TICKS[:2], 'window = "1d"', 'zone = "UTC"')
         self.send('ams/a', 3)
         self.near.start()
         self.warns(self.far.start(), 'days', 'the same `zone`')

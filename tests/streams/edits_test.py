@@ -119,15 +119,6 @@ def late_records_for_the_windows_of_an_earlier_name_are_reported(stage):
     eventually(lambda: (found.values('kwh'), instance.json('/queries/latter')['late']), ([2, 5], 1))
 
 
-def a_query_that_compares_seconds_with_milliseconds_runs_and_says_so(stage):
-    stage.topic('mixed')
-    stage.send('mixed', {'kwh': 2}, NOON)
-    stage.query('units', "SELECT kwh FROM mixed WHERE time_ms > unixepoch('now') - 60", 'from.mixed = { kwh = "integer" }')
-    instance, found = stage.start(), stage.results('units')
-    eventually(lambda: 'units.toml:1: sql: time_ms is in milliseconds' in instance.json('/queries/units').get('reason', ''))
-    eventually(lambda: found.values('kwh'), [2])
-
-
 def different_queries_share_a_topic(stage):
     stage.topic('shared')
     stage.send('shared', {'kwh': 2}, NOON)
@@ -219,7 +210,6 @@ class Scenarios(live.TestCase):
             other_windows_are_refused_even_without_offsets,
             a_new_name_is_refused_until_it_starts_after_the_old_results,
             late_records_for_the_windows_of_an_earlier_name_are_reported,
-            a_query_that_compares_seconds_with_milliseconds_runs_and_says_so,
             different_queries_share_a_topic,
             a_new_field_retracts_nothing,
             another_input_retracts_nothing,

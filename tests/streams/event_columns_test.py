@@ -147,11 +147,11 @@ class Times(Queries):
         ]
         self.expect([(f'SELECT 1 AS r FROM t WHERE {condition}', [1]) for condition in true], records, 'at = "text"')
 
-    def test_a_select_without_event_time_keeps_its_dates_in_utc(self):
+    def test_a_lenient_select_without_event_time_keeps_its_dates_in_utc(self):
         sql = "SELECT time(time_ms / 1000, 'unixepoch') AS r, 1 AS event_time FROM t"
-        self.expect([(sql, ['00:00:00'])], [record()], '', ZONE)
+        self.expect([(sql, ['00:00:00'])], [record()], '', ZONE + '\nstrict = false')
 
-    def test_seconds_beside_milliseconds_run_with_a_warning(self):
+    def test_seconds_beside_milliseconds_are_refused(self):
         wrong = [
             "time_ms > unixepoch('now', '-1 hour')",
             "time_ms > strftime('%s', 'now') - 2",
@@ -170,7 +170,9 @@ class Times(Queries):
         ]
         for condition in wrong + right:
             with self.subTest(condition):
-                self.query(f'SELECT v FROM t WHERE {condition}', readings(1), 'v = "integer"', WINDOW)
+                self.query(
+                    f'SELECT v FROM t WHERE {condition}', readings(1), 'v = "integer"', WINDOW, code=2 * (condition in wrong)
+                )
                 self.assertEqual('multiply seconds by 1000' in self.stderr, condition in wrong, self.stderr)
 
 

@@ -14,7 +14,7 @@ from tests.streams.stage import eventually, now
 from tests.support import harness
 
 DAY = 24 * HOUR
-ZONE, STRICT = 'zone = "America/Los_Angeles"\n', 'strict = true\n'
+ZONE, STRICT, LENIENT = 'zone = "America/Los_Angeles"\n', 'strict = true\n', 'strict = false\n'
 PASSES = 'holder,valid_until\nexpired,31.12.2024\nvalid,15.06.2030\n'
 CLOCK = "strftime('%H', time_ms / 1000.0, 'unixepoch')"
 VALUES = [
@@ -56,20 +56,17 @@ EXTRAS = ['event_time', 'substr(valid_until, 1, 10)', 'date(valid_until)', 'stat
 
 
 class Traps(sql_test.Queries):
-    def test_a_released_file_keeps_its_zone_and_is_told(self):
+    def test_a_released_file_keeps_its_zone(self):
         sql = f'SELECT {CLOCK} AS r FROM t'
-        self.expect([(sql, ['00'])], [record()], '', ZONE)
-        self.assertRegex(self.stderr, 'warning.*is in UTC.*strict = true')
-        self.expect([(sql, ['16']), (sql + " WHERE event_time > '2000-01-01'", ['16'])], [record()], '', ZONE + STRICT)
-        self.expect([('SELECT date(local_time(time_ms)) AS r FROM t', ['2025-12-31'])], [record()], '', ZONE)
-        self.assertNotIn('warning', self.stderr)
+        self.expect([(sql, ['00'])], [record()], '', ZONE + LENIENT)
+        self.expect([(sql, ['16']), (sql + " WHERE event_time > '2000-01-01'", ['16'])], [record()], '', ZONE)
+        self.expect([('SELECT date(local_time(time_ms)) AS r FROM t', ['2025-12-31'])], [record()], '', ZONE + LENIENT)
 
     def test_taking_a_date_apart_inverts_no_filter(self):
         (self.folder / 'p.csv').write_text(PASSES)
         sql = 'SELECT holder AS r, substr(valid_until, 1, 10) FROM t, p WHERE valid_until < date(event_time)'
         self.expect([(sql, ['expired'])], [record()], '', STRICT + 'tables.p = "p.csv"')
-        self.expect([(sql, ['valid'])], [record()], '', 'tables.p = "p.csv"')
-        self.assertRegex(self.stderr, 'warning.*valid_until is compared as text')
+        self.expect([(sql, ['valid'])], [record()], '', LENIENT + 'tables.p = "p.csv"')
 
     def test_a_column_of_dates_or_rooms_is_never_both(self):
         (self.folder / 'p.csv').write_text('holder,until\nexpired,31.12.24\nvalid,15.06.30\n')
@@ -131,8 +128,7 @@ class Traps(sql_test.Queries):
         for word, form in (('ANTI', 'NOT EXISTS'), ('SEMI', 'WHERE EXISTS'), ('ASOF', 'latest')):
             sql = f'SELECT key AS r FROM t {word} JOIN t b USING (key)'
             self.refused([(sql, form), (sql.replace(' t ', ' t a ', 1), form)], [record()], '', WINDOW + STRICT)
-            self.expect([(sql, ['a'])], [record()], '', WINDOW)
-            self.assertRegex(self.stderr, f'warning.*{form}')
+            self.expect([(sql, ['a'])], [record()], '', WINDOW + LENIENT)
 
     def test_a_file_is_told_of_a_subquery_with_several_values(self):
         self.expect([('SELECT (SELECT v FROM t) AS r', [5])], [record(v=5), record(v=0)], 'v = "integer"', WINDOW)
@@ -225,7 +221,7 @@ class Rewordings(live.TestCase):
 
     def test_another_time_is_refused(self):
         lines = 'counted', 'SELECT count(*) AS n FROM t', 'from.t = {}', 'window = "1h"'
-        self.stage.query(*lines)
+        self.stage.query(*lines, 'time = "record"')
         self.stage.send('t', {}, now() - DAY)
         instance, found = self.stage.start(), self.stage.results('counted')
         eventually(lambda: found.values('n'), [1])
@@ -235,7 +231,7 @@ class Rewordings(live.TestCase):
 
     def test_another_time_is_refused_together_with_the_upgrade(self):
         lines = 'counted', 'SELECT count(*) AS n FROM t', 'from.t = {}', 'window = "1h"'
-        self.stage.query(*lines)
+        self.stage.query(*lines, 'time = "record"')
         self.stage.send('t', {}, now() - DAY)
         instance, found = self.stage.start(), self.stage.results('counted')
         eventually(lambda: found.values('n'), [1])
@@ -250,7 +246,7 @@ class Rewordings(live.TestCase):
 
     def test_former_time_counts_only_where_the_query_has_run_with_it(self):
         lines = 'SELECT count(*) AS n FROM t', 'from.t = {}', 'window = "1h"'
-        earlier = {'of-0-6': (), 'by-record': (), 'of-0-7': ('time = "event"',)}
+        earlier = {'of-0-6': ('time = "record"',), 'by-record': ('time = "record"',), 'of-0-7': ('time = "event"',)}
         for name, time in earlier.items():
             self.stage.query(name, *lines, *time)
         at = now() - 5 * HOUR

@@ -1,0 +1,20 @@
+#include "ops/adapters/worker_login.h"
+
+#include <fmt/ranges.h>
+
+#include "ops/kafka/options.h"
+
+namespace edgelog::ops {
+
+Result<ClusterOptions> worker_login(const std::vector<std::string>& brokers,
+                                    const std::vector<std::pair<std::string, std::string>>& properties,
+                                    Duration timeout) {
+  const auto addresses = parse_addresses("brokers", fmt::format("{}", fmt::join(brokers, ",")));
+  if (!addresses) return addresses.error();
+  if (addresses->empty()) return Error{Code::invalid, "brokers: expected at least one"};
+  const auto security = io::read_kafka_security(properties);
+  if (!security) return security.error();
+  return ClusterOptions{*addresses, timeout, *security};
+}
+
+}  // namespace edgelog::ops

@@ -1,0 +1,102 @@
+// The part of Engine that makes closed windows dirty.
+#include <algorithm>
+
+#include "streams/engine/engine.h"
+#include "streams/query/reach.h"
+
+namespace edgelog::streams {
+namespace {
+
+// Judging a site alone takes a pass over the whole log, which a device with a wrong year must not cause all the time.
+constexpr Millis outage_max = Millis{366} * 24 * 3'600'000;
+
+}  // namespace
+
+Status Engine::take_late_row(Arrival& arrival, Range reached) {
+  const Event& event = arrival.event;
+  arrival.late = true;
+  if (dirty_.empty()) {
+    begin_late_records();
+    arrival.input.saved.late_from = event.offset;
+  }
+  if (evaluator_.has_tables()) TRY(note_baselines(reached));
+  const auto first = mark_dirty(reached, evaluator_.site_changed_by(event), event.is_past);
+  if (!first) return first.error();
+  if (*first <= reached.from) return Ok{};
+  doubt_windows({reached.from, std::min(*first, reached.to)}, event);
+  arrival.fault =
+      "too late: the log may have deleted records of its window, or the query read other topics then; keep the topic "
+      "in a lake, or raise its retention.ms, or its min.compaction.lag.ms if it is compacted";
+  return Ok{};
+}
+
+// A window that is dirty already has late rows among its own.
+Status Engine::note_baselines(Range windows) {
+  const Millis end = std::min(windows.to, open_);
+  for (Millis window = store_.next_to_run(std::max(windows.from, kept_from_)); window < end;
+       window = store_.next_to_run(windows_.next(window)))
+    if (!dirty_.overlaps({window, window + 1})) TRY(evaluator_.note_baseline(store_, store_, window));
+  return Ok{};
+}
+
+// With `empty`, windows run from the first record on, and that record may come late.
+Status Engine::start_earlier(Millis window, bool is_past) {
+  const Millis first = store_.empty_from();
+  if (window >= first || first == end_of_time || windows_.count(window, first) > earlier_windows_max) return Ok{};
+  store_.run_empty_from(window);
+  if (window >= open_ || evaluator_.uses_previous()) return Ok{};
+  if (!is_past)
+    for (Input& input : inputs_) input.saved.late_from = -1;
+  if (is_past && dirty_.empty()) begin_late_records();
+  if (is_past) redo_ = hull_of(redo_, {window, first});
+  TRY(mark_dirty({window, first}, "", is_past));
+  return Ok{};
+}
+
+void Engine::begin_late_records() {
+  for (Input& input : inputs_) input.saved.late_from = std::max(input.position, input.saved.offset);
+}
+
+void Engine::put_back(const Ranges& windows, const std::vector<std::int64_t>& late_from) {
+  dirty_.add(windows);
+  for (std::size_t i = 0; i < inputs_.size(); ++i)
+    inputs_[i].saved.late_from = std::min(inputs_[i].saved.late_from, late_from[i]);
+}
+
+// Returns the first of the windows that can still be computed. For a single site, only the correction can tell that.
+// It also judges the past, whose millions of records must not each become a dead letter.
+Result<Millis> Engine::mark_dirty(Range windows, std::string_view site, bool is_past) {
+  if (windows.to > kept_from_) {
+    late_sites_.add(site, {windows.from, std::min(windows.to, open_)});
+    late_causes_.add(is_past, site, {windows.from, std::min(windows.to, open_)});
+  }
+  if (windows.from < kept_from_ && !is_past) {
+    const auto complete_from = complete_from_();
+    if (!complete_from) return complete_from.error();
+    if (site.empty() || windows.from < *complete_from - outage_max)
+      windows.from = std::clamp(windows_.first_from(*complete_from), windows.from, kept_from_);
+  }
+  dirty_.add({windows.from, std::min(windows.to, open_)});
+  return windows.from;
+}
+
+bool Engine::recompute(Range times) {
+  if (!windows_ || evaluator_.uses_previous() || times.empty()) return false;
+  Range reached;
+  for (const Source& source : query_.sources)
+    reached = hull_of(
+        reached, {windows_reached(query_, source, times.from).from, windows_reached(query_, source, times.to - 1).to});
+  if (query_.start != no_time) reached.from = std::max(reached.from, windows_.first_containing(query_.start));
+  const Range closed{reached.from, std::min(reached.to, open_)};
+  if (dirty_.empty()) begin_late_records();
+  dirty_.add(closed);
+  if (!closed.empty()) redo_ = hull_of(redo_, closed);
+  return reached.to > kept_from_;
+}
+
+void Engine::narrow_redo(const Ranges& all_dirty) {
+  redo_.from = all_dirty.first_from(redo_.from).value_or(redo_.to);
+  if (redo_.empty()) redo_ = {};
+}
+
+}  // namespace edgelog::streams

@@ -1,0 +1,48 @@
+#pragma once
+// Lets a task with windows start although the log has deleted records that its open windows need, or that it has not
+// read yet. It takes the first from the lake, and leaves the windows of the others to the Corrector. One thread.
+#include <memory>
+#include <vector>
+
+#include "streams/engine/engine.h"
+#include "streams/kafka/imports.h"
+#include "streams/lake/lake.h"
+
+namespace edgelog::streams {
+
+class LakeStart {
+ public:
+  LakeStart(const Assignment& task, KafkaReader& reader, Lake& lake)
+      : task_(task), query_(task.query), reader_(reader), lake_(lake) {}
+
+  // Moves the checkpoints into the log if lakes keep what it has deleted. `first` has the starts of the partitions. It
+  // fails while such a lake is down.
+  Status plan(std::vector<Checkpoint>& checkpoints, const Positions& first, bool has_offsets);
+  // Fills the open windows of the engine that has those checkpoints. Returns the tables that it has read, or null.
+  Result<std::unique_ptr<LakePass>> restore(Engine& engine, Imports& imports, const std::atomic<bool>& stop);
+
+ private:
+  using Checkpoints = std::vector<Checkpoint>;
+  enum class Need : unsigned char {
+    nothing,
+    margins,       // A long look back is better with the lake, but can do without.
+    open_windows,  // The log has deleted some of their records.
+    first_window,  // A new query begins at the log's start, which lies within a window.
+    closed_windows
+  };
+  Need need_of(const Checkpoints& checkpoints, const Positions& first, bool has_offsets) const;
+  Millis running_window() const;
+  Status open_tables(const std::vector<std::string>& topics, Millis window);
+  Status begin_with_whole_window(Checkpoints& checkpoints, const std::vector<std::string>& topics);
+  Status leave_to_corrector(Checkpoints& checkpoints, const std::vector<std::string>& topics, bool has_offsets);
+  void withhold_incomplete(Checkpoints& checkpoints, const std::vector<std::string>& topics) const;
+
+  const Assignment& task_;
+  const Query& query_;
+  KafkaReader& reader_;
+  Lake& lake_;
+  std::unique_ptr<LakePass> tables_;
+  Millis first_open_ = no_time;
+};
+
+}  // namespace edgelog::streams

@@ -1,0 +1,80 @@
+#include "streams/lake/lake.h"
+
+#include <algorithm>
+
+#include "common/io/loop.h"
+#include "lake/reader/history.h"
+#include "lake/reader/log_start.h"
+#include "lake/reader/offers.h"
+#include "ops/adapters/worker_login.h"
+#include "streams/lake/piece_events.h"
+#include "streams/query/reach.h"
+
+namespace edgelog::streams {
+namespace {
+
+constexpr Duration answer_lifetime = seconds(5);
+
+Error waiting_for(const ops::MissingPeriod& period) {
+  return {Code::io, "waiting for the lake: " + period.error().what};
+}
+
+}  // namespace
+
+Lake::Lake(const rdkafka::KafkaSettings& kafka, const Query& query) : kafka_(kafka), query_(query) {}
+
+Lake::~Lake() = default;
+
+Result<bool> Lake::keeps(const std::string& topic) {
+  Answer& answer = answers_[topic];
+  if (io::boottime_now() < answer.until) return answer.is_kept;
+  if (!cluster_) {
+    const auto login = ops::worker_login(kafka_.brokers, kafka_.properties, milliseconds(kafka_.request_ms));
+    if (!login) return false;
+    cluster_ = std::make_unique<ops::Cluster>(*login);
+  }
+  TRY(cluster_->refresh(topic));
+  const auto offers = ops::read_offers(*cluster_);
+  TRY(offers);
+  answer = {!ops::offers_of(*offers, topic).empty(), io::boottime_now() + answer_lifetime};
+  return answer.is_kept;
+}
+
+// A table of results is announced too, but serves no reader. It differs from one that does not answer by missing
+// nothing, whatever the period.
+Result<std::shared_ptr<const ops::History>> Lake::open_history(const std::string& topic, Millis window, Prefer prefer) {
+  TRY(cluster_->refresh(topic));
+  const Millis from = goes_by_event_time(query_, topic) ? needed_from(query_, topic, window) : no_time;
+  auto history = ops::History::open(*cluster_, topic, {.from_ms = std::max<Millis>(from, 1)},
+                                    prefer == Prefer::log ? ops::Prefer::log : ops::Prefer::lake);
+  if (history && !history->archive().has_table()) history = ops::History::open(*cluster_, topic, {}, ops::Prefer::log);
+  TRY(history);
+  for (const ops::MissingPeriod& period : history->missing())
+    if (period.is_temporary() || period.kind == ops::MissingPeriod::Kind::unchecked) return waiting_for(period);
+  if (!history->archive().has_table()) return std::shared_ptr<const ops::History>();
+  return std::make_shared<const ops::History>(std::move(*history));
+}
+
+Result<std::unique_ptr<LakePass>> Lake::open(const std::vector<std::string>& topics, Millis window, Prefer prefer) {
+  LakePass::Tables tables;
+  for (const std::string& topic : topics) {
+    const auto is_kept = keeps(topic);
+    TRY(is_kept);
+    if (!*is_kept) continue;
+    auto history = open_history(topic, window, prefer);
+    TRY(history);
+    if (*history) tables[topic] = std::move(*history);
+  }
+  if (tables.empty()) return std::unique_ptr<LakePass>();
+  return std::make_unique<LakePass>(query_, std::move(tables));
+}
+
+Result<Millis> Lake::log_complete_from(const std::string& topic) {
+  ASSERT(cluster_ != nullptr);
+  TRY(cluster_->refresh(topic));
+  const auto partitions = ops::read_partitions(*cluster_, topic);
+  TRY(partitions);
+  return ops::log_complete_since_ms(*cluster_, *partitions);
+}
+
+}  // namespace edgelog::streams

@@ -1,0 +1,173 @@
+#include "streams/lake/lake_pass.h"
+
+#include <algorithm>
+#include <chrono>
+#include <deque>
+#include <future>
+#include <span>
+
+#include "lake/reader/archive_state.h"
+#include "lake/reader/history.h"
+#include "streams/lake/piece_events.h"
+#include "streams/query/calendars.h"
+#include "streams/query/reach.h"
+
+namespace edgelog::streams {
+namespace {
+
+constexpr std::size_t pieces_ahead = 2, events_per_step = 4'096;
+constexpr auto step_wait = std::chrono::milliseconds(2);
+// A file has the rows of one month at most, so this takes two of them.
+constexpr Millis files_per_pass_span = 32 * day_ms;
+
+// If no thread can be started, the one that asks for the result does the work.
+constexpr auto in_background = std::launch::async | std::launch::deferred;
+
+template <class T>
+bool is_pending(const std::future<T>& future, std::chrono::milliseconds wait) {
+  return future.wait_for(wait) == std::future_status::timeout;
+}
+
+Range times_of(const lake::DataFile& file) { return {file.times.first / 1'000, file.times.second / 1'000 + 1}; }
+
+}  // namespace
+
+class LakePass::Reading {
+ public:
+  void add(const std::shared_ptr<const PieceReader>& reader) {
+    for (const lake::DataFile& file : reader->archive().files())
+      if (reader->may_need(file)) files_.push_back({reader, &file});
+  }
+
+  Result<bool> step(const Take& take) {
+    TRY(read_ahead());
+    if (rest_.empty()) {
+      if (unpacking_.empty()) return opening_.valid();
+      if (is_pending(unpacking_.front(), step_wait)) return true;
+      auto next = unpacking_.front().get();
+      unpacking_.pop_front();
+      TRY(next);
+      current_ = std::move(*next);
+      rest_ = current_->events;
+    }
+    const std::size_t count = std::min(rest_.size(), events_per_step);
+    for (const Event& event : rest_.first(count)) TRY(take(event));
+    rest_ = rest_.subspan(count);
+    return true;
+  }
+
+ private:
+  struct File {
+    std::shared_ptr<const PieceReader> reader;
+    const lake::DataFile* described = nullptr;
+  };
+
+  // `pieces_` are always those of the first of `files_`.
+  Status read_ahead() {
+    const bool is_idle = unpacking_.empty() && rest_.empty();
+    if (opening_.valid() && !is_pending(opening_, is_idle ? step_wait : std::chrono::milliseconds(0))) {
+      const auto opened = opening_.get();
+      TRY(opened);
+      pieces_.assign(opened->begin(), opened->end());
+      if (pieces_.empty()) files_.pop_front();
+    }
+    while (!pieces_.empty() && unpacking_.size() < pieces_ahead) {
+      unpacking_.push_back(std::async(
+          in_background, [reader = files_.front().reader, piece = pieces_.front()] { return reader->read(piece); }));
+      pieces_.pop_front();
+      if (pieces_.empty()) files_.pop_front();
+    }
+    if (pieces_.empty() && !opening_.valid() && !files_.empty())
+      opening_ = std::async(in_background, [file = files_.front()] { return file.reader->pieces(*file.described); });
+    return Ok{};
+  }
+
+  std::deque<File> files_;
+  std::future<Result<std::vector<lake::Piece>>> opening_;
+  std::deque<lake::Piece> pieces_;
+  std::deque<std::future<Result<std::unique_ptr<PieceEvents>>>> unpacking_;
+  std::unique_ptr<PieceEvents> current_;
+  std::span<const Event> rest_;  // of those
+};
+
+LakePass::LakePass(const Query& query, Tables tables) : query_(query), tables_(std::move(tables)) {}
+
+LakePass::~LakePass() = default;
+
+Millis LakePass::lacks_until(const std::string& topic, Millis began) const {
+  const ops::History& history = *tables_.at(topic);
+  const lake::Progress& progress = history.archive().state().table->metadata.progress;
+  Millis until = 0;
+  for (const ops::MissingPeriod& period : history.missing())
+    if (period.kind == ops::MissingPeriod::Kind::expired) until = period.to_ms;
+  if (progress.missing_at.value() <= began) until = std::min(until, progress.expired_until.value());
+  return until > 0 ? until : no_time;
+}
+
+Ranges LakePass::windows_with_holes() const {
+  Ranges windows;
+  for (const Source& source : query_.sources) {
+    if (!has(source.topic)) continue;
+    for (const ops::MissingPeriod& period : tables_.at(source.topic)->missing())
+      if (period.kind == ops::MissingPeriod::Kind::hole)
+        windows.add({windows_reached(query_, source, std::max<Millis>(period.from_ms, 0)).from,
+                     needs_nothing_before(query_, source.topic, std::min(period.to_ms, end_of_time / 4))});
+  }
+  return windows;
+}
+
+Millis LakePass::oldest() const {
+  Millis time = end_of_time;
+  for (const auto& [topic, history] : tables_)
+    for (const lake::DataFile& file : history->archive().files())
+      if (file.month) time = std::min(time, times_of(file).from);
+  return time;
+}
+
+// Each pass reads its margins again, so it is at least twice as long as they are.
+Millis LakePass::end_of_pass(Millis window) const {
+  Millis span = files_per_pass_span;
+  for (const auto& [topic, history] : tables_) span = std::max(span, 2 * (reach_of(query_, topic) + query_.silence));
+  Millis end = no_time, next_file = end_of_time;
+  for (const auto& [topic, history] : tables_)
+    for (const lake::DataFile& file : history->archive().files()) {
+      const Range times = times_of(file);
+      if (times.from >= window + span)
+        next_file = std::min(next_file, times.from);
+      else if (times.to > window)
+        end = std::max(end, times.to);
+    }
+  const Windows& windows = query_.windows;
+  return std::max(end == no_time ? windows.first_containing(next_file) : windows.first_from(end), windows.next(window));
+}
+
+std::int64_t LakePass::cut(const rdkafka::Place& place) const {
+  return has(place.topic) ? tables_.at(place.topic)->archive().cut(PartitionIndex{place.partition}) : 0;
+}
+
+bool LakePass::repeats(const rdkafka::LogReader& reader, const rdkafka::Record& record) const {
+  const rdkafka::Place& place = reader.place(record.place);
+  const auto table = tables_.find(place.topic);
+  if (table == tables_.end()) return false;
+  const ops::Cut& divided = table->second->archive().state().cut(place.partition);
+  return divided.repeats({record.offset, record.at_ms, record.key.value_or(""), record.value.value_or("")},
+                         [&](const char* name) { return reader.header(record, name); });
+}
+
+void LakePass::start(Range windows) {
+  reading_ = std::make_unique<Reading>();
+  const Millis last = query_.windows.pane_of(windows.to - 1);
+  Millis end = query_.windows.end_of(last) + query_.after;
+  if (query_.session) end = std::max(end, query_.session.cut.next(end));
+  for (const auto& [topic, history] : tables_)
+    reading_->add(std::make_shared<const PieceReader>(query_, topic, history,
+                                                      Range{needed_from(query_, topic, windows.from), end}));
+}
+
+Result<bool> LakePass::step(const Take& take) {
+  auto more = reading_->step(take);
+  if (!more || !*more) reading_.reset();
+  return more;
+}
+
+}  // namespace edgelog::streams

@@ -1,0 +1,99 @@
+"""Running queries with windows have the years that a lake keeps."""
+
+import json
+import time
+from datetime import UTC, datetime
+
+import pytest
+
+from tests.lake.running import DAY_MS, Queries, timed
+from tests.lake.union import Lake, World
+from tests.support import harness
+from tests.support.harness import until
+
+SUMS = 'SELECT key, sum(wh) AS wh FROM climate GROUP BY key', 'from.climate.wh = "integer"'
+# No run of a test sees the end of such a window, or begins in its first minutes.
+LONG = 'window = "1200mo"', 'early = "200ms"'
+TODAY = int(time.time() * 1000) // DAY_MS * DAY_MS
+
+
+def day(age):
+    return TODAY - age * DAY_MS
+
+
+class Years(harness.TestCase):
+    def setUp(self):
+        super().setUp()
+        self.world = self.enterContext(World().opened(self.bin, self.args.log))
+        self.world.add_user('lake', 'lake', '--topics', '*')
+        self.world.edgelog('topic', 'set', 'climate', '--retention', 'unlimited', '--yes')
+        self.lake, self.queries = Lake(self.world, 'years', ['climate']).start(), Queries(self.world, 'climate')
+
+    def send(self, key, *ages, late=False):
+        now = int(time.time() * 1000)
+        self.world.produce('climate', [timed(key, day(age), now if late else None, wh=1) for age in ages])
+
+    def expire(self):
+        self.lake.catch_up('climate')
+        self.lake.await_offer('climate')
+        self.world.trim('climate')
+
+    def test_an_open_window_is_rebuilt_after_each_restart_and_waits_for_the_lake(self):
+        queries = self.queries
+        self.send('north/a', *range(20, 10, -1))
+        queries.add('total', *SUMS, *LONG)
+        queries.restart()
+        queries.await_results('total', 'wh', {('north/a', 0): 10})
+        self.expire()
+        queries.add('new', *SUMS, *LONG)
+        queries.restart()
+        self.send('north/a', 2)
+        for name in ('total', 'new'):
+            queries.await_results(name, 'wh', {('north/a', 0): 11})
+        self.lake.process.stop()
+        self.send('north/a', 1)
+        queries.restart()
+        queries.await_reason('total', 'waiting for the lake')
+        self.lake.process.start()
+        queries.await_results('total', 'wh', {('north/a', 0): 12})
+        self.assertEqual([one['value']['wh'] for one in queries.records('total')], [10, 11, 12])
+
+    def test_a_query_starts_before_the_log_without_alarms_and_corrects_those_windows(self):
+        queries = self.queries
+        self.send('north/a', 400, 400, 200, 100, 3)
+        self.send('south/a', 200)
+        self.expire()
+        self.send('north/a', 3, 2)
+        start = datetime.fromtimestamp(day(300) / 1000, UTC).date()
+        queries.add('days', *SUMS, 'window = "1d"', f'start = "{start}"', 'alarm = "Used"')
+        queries.restart()
+        wanted = {('north/a', day(200)): 1, ('south/a', day(200)): 1, ('north/a', day(100)): 1}
+        wanted |= {('north/a', day(3)): 2, ('north/a', day(2)): 1}
+        queries.await_results('days', 'wh', wanted)
+        self.world.produce('climate', [timed('south/a', day(200) + 1, wh=5)])
+        queries.await_results('days', 'wh', wanted | {('south/a', day(200)): 6})
+        marks = [('edgelog.again' in one['headers'], 'edgelog.alarm' in one['headers']) for one in queries.records('days')]
+        self.assertEqual(marks, [(True, False)] * 5 + [(False, True)])
+        kept = json.loads(self.world.edgelog('topic', 'describe', 'out-days', '--json'))
+        self.assertGreater(kept['retention_ms'], 300 * DAY_MS)
+
+    @pytest.mark.full
+    def test_records_that_expired_during_a_stop_count_and_a_correction_waits_for_the_lake(self):
+        queries, fleet = self.queries, 'SELECT sum(wh) AS wh FROM climate'
+        self.send('north/a', 30, 20)
+        queries.add('days', fleet, SUMS[1], 'window = "1d"')
+        queries.restart()
+        queries.await_results('days', 'wh', {(None, day(30)): 1, (None, day(20)): 1})
+        queries.process.stop()
+        self.send('south/a', 30, 10, late=True)
+        self.expire()
+        queries.restart()
+        wanted = {(None, day(30)): 2, (None, day(20)): 1, (None, day(10)): 1}
+        queries.await_results('days', 'wh', wanted)
+        self.lake.process.stop()
+        self.send('south/a', 20, late=True)
+        queries.await_reason('days', 'not corrected yet')
+        self.lake.process.start()
+        queries.await_results('days', 'wh', wanted | {(None, day(20)): 2})
+        until(lambda: queries.state('days')['state'] == 'running', 'the query is ready again')
+        self.assertEqual(queries.state('days')['dead_letters'], 0)

@@ -1,0 +1,117 @@
+"""Imports, late records and expired ones change only the results that they should, on a log without a lake."""
+
+import json
+
+from tests.streams import live
+from tests.streams.buildings import DAY, HOUR
+from tests.streams.edits_test import says
+from tests.streams.stage import Results, eventually, now
+
+TODAY = now() // DAY * DAY
+OLD = TODAY - 800 * DAY
+SUMS = 'SELECT key, sum(n) AS n FROM t GROUP BY key', 'from.t.n = "integer"'
+
+
+class Marked(Results):
+    def __init__(self, stage, topic):
+        super().__init__(stage, topic)
+        self.marks = []
+
+    def all(self):
+        while messages := self.consumer.consume(10_000, 0.05):
+            for message in messages:
+                self.records.append(((message.key() or b'').decode(), json.loads(message.value())))
+                self.marks.append({name for name, _ in message.headers() or []} & {'edgelog.again', 'edgelog.alarm'})
+        return self.records
+
+    def sums(self):
+        return {place: row['n'] for place, row in self.final().items()}
+
+
+class Past(live.TestCase):
+    def setUp(self):
+        super().setUp()
+        self.stage = self.open_stage(self.open_log())
+        self.stage.topic('t')
+
+    def send(self, key, at, n):
+        self.stage.send('t', {'n': n}, at, key=key)
+        self.stage.flush()
+
+    def import_rows(self, times, *flags):
+        file = self.folder / 'old.json'
+        file.write_text(''.join(json.dumps({'time': at, 'device': 'old', 'n': 100}) + '\n' for at in times))
+        self.call('edgelog', 'import', file, '--site', 'ams', '--topic', 't', '--yes', '--brokers', self.stage.brokers, *flags)
+
+    def test_a_window_that_has_lost_records_keeps_its_result_and_says_so(self):
+        # No run of this test sees the end of such a window.
+        self.stage.query('total', *SUMS, 'window = "1200mo"', 'early = "100ms"')
+        self.send('a', now() - DAY, 10)
+        self.send('a', now(), 2)
+        instance, found = self.stage.start(), self.stage.results('total')
+        eventually(lambda: found.values('n'), [12])
+        for _ in range(2):
+            self.assertEqual(instance.stop(), 0)
+            self.stage.delete_records('t', 1)
+            self.send('a', now(), 1)
+            instance.start()
+            says(instance, 'total', 'get no further result.*lake')
+            eventually(lambda: (instance.json('/queries/total')['lag'], instance.json('/queries/total')['records']), (0, 1))
+        self.assertEqual(instance.stop(), 0)
+        self.assertEqual(found.values('n'), [12])
+
+    def test_a_late_record_reprices_only_the_results_that_depend_on_it(self):
+        def set_price(price):
+            (self.stage.dir / 'new').write_text(f'room,tenant,price\nams/1,Alder,{price}\nams/2,Birch,{price}\n')
+            (self.stage.dir / 'new').rename(self.stage.dir / 'rooms.csv')
+
+        # The rows of one day are still cached, and those of the other are read from the log.
+        days = TODAY - 9 * DAY, TODAY - 3 * DAY
+        sql = 'SELECT tenant AS key, sum(n * price) AS n FROM t JOIN rooms ON room = t.key GROUP BY tenant'
+        self.stage.query('bills', sql, SUMS[1], 'window = "1d"', 'late = "5d"', 'tables.rooms = "rooms.csv"')
+        self.stage.query('price', 'SELECT max(price) AS n FROM u, rooms', 'from.u = {}', 'tables.rooms = "rooms.csv"')
+        self.stage.topic('u')
+        set_price(10)
+        for at in days:
+            self.send('ams/1', at, 1)
+            self.send('ams/2', at, 1)
+        self.stage.start()
+        found, price = Marked(self.stage, 'bills'), self.stage.results('price')
+        wanted = {(tenant, at): 10 for tenant in ('Alder', 'Birch') for at in days}
+        eventually(found.sums, wanted)
+        set_price(20)
+        eventually(lambda: self.stage.send('u', {}) or price.values('n')[-1:], [20])
+        for at in days:
+            self.send('ams/1', at, 1)
+            eventually(found.sums, wanted := wanted | {('Alder', at): 40})
+
+    def test_an_import_counts_down_a_chain_without_alarms_until_it_is_undone(self):
+        hours, yesterday = ('from.hours.n = "integer"', 'window = "1d"'), TODAY - 2 * DAY
+        self.stage.query('hours', *SUMS, 'window = "1h"', 'wait = "0"')
+        self.stage.query('total', 'SELECT sum(n) AS n FROM t', SUMS[1], 'window = "1d"')
+        self.stage.query(
+            'days', 'SELECT key, sum(n) AS n FROM hours GROUP BY key', *hours, 'alarm = "Used"', 'start = "earliest"'
+        )
+        self.stage.query('copy', 'SELECT key, n FROM t', SUMS[1])
+        self.stage.query('copied', 'SELECT key, sum(n) AS n FROM copy GROUP BY key', 'from.copy.n = "integer"', 'window = "1d"')
+        self.send('ams/a', TODAY - 20 * DAY, 1)
+        self.send('ams/a', yesterday, 2)
+        self.stage.start()
+        days, total, copied = (Marked(self.stage, name) for name in ('days', 'total', 'copied'))
+        live_days = {('ams/a', TODAY - 20 * DAY): 1, ('ams/a', yesterday): 2}
+        live_total = {('', at): n for (_, at), n in live_days.items()}
+        eventually(lambda: (days.sums(), copied.sums(), total.sums()), (live_days, live_days, live_total))
+        self.stage.delete_records('t', 1)
+
+        times = OLD, OLD + HOUR, yesterday
+        self.import_rows(times)
+        with_import = live_days | {('ams/old', OLD): 200, ('ams/old', yesterday): 100}
+        eventually(lambda: (days.sums(), copied.sums()), (with_import, with_import))
+        eventually(total.sums, live_total | {('', OLD): 200, ('', yesterday): 102})
+        self.import_rows(times, '--undo')
+        eventually(lambda: (days.sums(), copied.sums(), total.sums()), (live_days, live_days, live_total))
+        self.assertEqual({frozenset(each) for each in days.marks[2:] + total.marks[2:]}, {frozenset({'edgelog.again'})})
+
+        self.send('ams/a', yesterday, 5)
+        eventually(days.sums, live_days | {('ams/a', yesterday): 7})
+        self.assertEqual(days.marks[-1], {'edgelog.alarm'})
