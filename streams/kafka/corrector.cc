@@ -223,6 +223,7 @@ void Corrector::end() {
   const Instant now = io::boottime_now();
   LOG(info, "{}: corrected these windows in {} ms", task_.name(), to_millis(now - begun_));
   correction_.reset();
+  engine_.narrow_redo(dirty());
   if (late_at_ > begun_ && !is_continued_)
     not_before_ = now + std::min(Duration{2 * (now - begun_).value()}, pass_delay_max);
   if (engine_.dirty().empty()) span_max_ = end_of_time;

@@ -211,7 +211,7 @@ Output& Select::add_result(Millis time, std::vector<Output>& results) {
   result.row = result.replaces = result.basis = 0;
   result.source = 0;
   result.absence = 0;
-  result.corrects = false;
+  result.corrects = result.again = false;
   result.time = time;
   if (timed_by_ != nullptr) {
     std::string_view cells = timed_by_->records[timed_by_->current].cells;

@@ -69,7 +69,7 @@ class Past(live.TestCase):
         days = TODAY - 9 * DAY, TODAY - 3 * DAY
         sql = 'SELECT tenant AS key, sum(n * price) AS n FROM t JOIN rooms ON room = t.key GROUP BY tenant'
         self.stage.query('bills', sql, SUMS[1], 'window = "1d"', 'late = "5d"', 'tables.rooms = "rooms.csv"')
-        self.stage.query('price', 'SELECT max(price) AS n FROM u, rooms', 'from.u = {}', 'tables.rooms = "rooms.csv"')
+        self.stage.query('price', 'SELECT price AS n FROM u, rooms', 'from.u = {}', 'tables.rooms = "rooms.csv"')
         self.stage.topic('u')
         set_price(10)
         for at in days:
