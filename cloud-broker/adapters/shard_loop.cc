@@ -2,10 +2,22 @@
 
 #include <utility>
 
+#include <filesystem>
+
 #include "cloud-broker/adapters/birth.h"
 #include "common/base/assert.h"
 
 namespace edgelog::broker {
+namespace {
+
+// As df counts: what only root may use is neither used nor free.
+bool is_third_of_disk_free(const std::string& directory) {
+  std::error_code failure;
+  const std::filesystem::space_info space = std::filesystem::space(directory, failure);
+  return !failure && space.available >= (space.capacity - space.free) / 2;
+}
+
+}  // namespace
 
 namespace {
 constexpr Duration quiet_check = milliseconds(5);
@@ -43,6 +55,7 @@ Status ShardLoop::recover(port::Disk& disk, BrokerSettings settings, const Store
     server_.pause(connection, paused);
     turn_soon();  // which sets the alarm for the end of the pause
   };
+  settings.has_third_of_disk_free = std::bind_front(is_third_of_disk_free, settings.data_directory);
   StoreConfig config = store;
   config.birth = [directory = settings.data_directory] { return birth_of(directory); };
   auto started = Shard::start(std::move(ports), std::move(settings), config, routes, seed, now());

@@ -177,6 +177,11 @@ class PartitionLog {
 
   // ---- Maintenance (retention.cc, compaction.cc).
   void retain(WallMillis wall);  // retention by time and size; rolls what is old
+  // From this offset on, retention by age waits up to wire::lake_wait_ms_max longer. It is not stored.
+  static constexpr Offset no_lake{INT64_MAX};
+  void wait_for_lake(Offset unread);
+  Offset unread_by_lake() const { return unread_by_lake_; }
+  bool keeps_expired_for_lake() const { return keeps_expired_for_lake_; }
   // How many offsets retention would delete if it counted the time that the clock has skipped. Only a leader tells.
   std::int64_t overdue(WallMillis wall);
   // All from a batch up to `end` was appended at `append_ms` or shortly before. A copy is stamped with that time.
@@ -261,7 +266,8 @@ class PartitionLog {
   // Whether it is beyond the limits that retention sets now: it was written under another retention, or by 0.3.
   bool spans_periods(const disklog::SegmentInfo& segment) const;
   bool exceeds_bytes(const disklog::SegmentInfo& segment) const;
-  Offset expired_end(WallMillis wall, const ClockJumps* jumps);
+  Offset expired_end(WallMillis wall, const ClockJumps* jumps, std::int64_t extra_ms = 0);
+  Offset deletable_end(WallMillis wall);
   Offset surplus_end();
   bool compaction_overdue(const disklog::SegmentInfo& segment, WallMillis wall) const;
   void trim();  // lets go of segments below log start, and of those that were released
@@ -351,6 +357,8 @@ class PartitionLog {
   Offset shed_through_;             // log start when the oldest segment was last rewritten
   std::uint64_t split_change_ = 0;  // number of the change that last split the oldest segment
   Offset released_;                 // release_below(); not stored, since the tier tells again after a start
+  Offset unread_by_lake_ = no_lake;
+  bool keeps_expired_for_lake_ = false;
 
   std::vector<PendingChunk> pending_;
   RecentBatches recent_;

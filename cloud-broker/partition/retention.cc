@@ -10,6 +10,7 @@
 #include "cloud-broker/partition/segment_limits.h"
 #include "common/base/assert.h"
 #include "common/base/log.h"
+#include "common/wire/lake_wait.h"
 
 namespace edgelog::broker {
 
@@ -120,10 +121,10 @@ void PartitionLog::release_preallocated() {
 
 // Below the result, everything has outlived retention.ms and may go. The age of a segment is that of its last append,
 // so a record's own timestamp deletes nothing early or late.
-Offset PartitionLog::expired_end(WallMillis wall, const ClockJumps* jumps) {
+Offset PartitionLog::expired_end(WallMillis wall, const ClockJumps* jumps, std::int64_t extra_ms) {
   const auto expired = [&](std::int64_t stamp_ms) {
     return stamp_ms >= 0 &&
-           without_jumps(jumps, WallMillis{stamp_ms}, wall).value() - stamp_ms > settings_.retention_ms;
+           without_jumps(jumps, WallMillis{stamp_ms}, wall).value() - stamp_ms - extra_ms > settings_.retention_ms;
   };
   Offset end = log_start_;
   if (settings_.retention_ms < 0) return end;
@@ -167,6 +168,20 @@ Offset PartitionLog::surplus_end() {
   return end;
 }
 
+void PartitionLog::wait_for_lake(Offset unread) {
+  if (std::exchange(unread_by_lake_, unread) < unread && keeps_expired_for_lake_) context_.retain_soon.insert(id_);
+}
+
+// retention.bytes protects the disk, so it waits for no lake.
+Offset PartitionLog::deletable_end(WallMillis wall) {
+  const ClockJumps* const jumps = context_.config.clock_jumps;
+  const Offset expired = expired_end(wall, jumps);
+  Offset end = std::max(std::min(expired, unread_by_lake_), surplus_end());
+  if (end < expired) end = std::max(end, expired_end(wall, jumps, wire::lake_wait_ms_max));
+  keeps_expired_for_lake_ = end < expired;
+  return end;
+}
+
 // While a truncation is on its way nothing is decided about the end that it takes: a start would do it after the
 // truncation.
 void PartitionLog::retain(WallMillis wall) {
@@ -175,8 +190,8 @@ void PartitionLog::retain(WallMillis wall) {
   if (closes_active(wall)) {
     if (auto rolled = roll(active().info.last_append_ms, Purpose::retention); !rolled) failed(rolled.error());
   }
-  if (settings_.cleanup_delete && leading_)
-    set_log_start(std::max(expired_end(wall, context_.config.clock_jumps), surplus_end()));
+  keeps_expired_for_lake_ = false;
+  if (settings_.cleanup_delete && leading_) set_log_start(deletable_end(wall));
   if (!why_damaged_.empty()) return;
   trim();
   release_preallocated();

@@ -41,6 +41,7 @@ struct BrokerSettings {
   std::int64_t agent_producer_memory_ms = 7'776'000'000;  // how long the store remembers an agent's id: 90 days
   std::function<void()> count_skipped_time =
       {};  // makes all time count towards ages (docs/internals/decisions/retention.md)
+  std::function<bool()> has_third_of_disk_free = {};  // Without it, retention waits for no lake.
   ControllerSettings controller;
   group::Settings groups;
   transaction::Settings transactions;

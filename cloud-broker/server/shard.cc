@@ -8,6 +8,7 @@
 #include "cloud-broker/server/audit_trail.h"
 #include "cloud-broker/server/client_limits.h"
 #include "cloud-broker/server/consumer_service.h"
+#include "cloud-broker/server/lake_waits.h"
 #include "cloud-broker/server/new_leaders.h"
 #include "cloud-broker/server/removals.h"
 #include "cloud-broker/server/sessions.h"
@@ -181,6 +182,7 @@ struct Shard::State {
   std::optional<Sessions> sessions;
   std::optional<TransactionService> transactions;
   std::optional<StableOffsetWatch> stable_offsets;
+  std::optional<LakeWaits> lake_waits;
   // Requests that came while this broker could not know whether it still leads: a process that was stopped, or cut off,
   // would refuse what the new leader has, or tell old offsets.
   struct Held {
@@ -236,6 +238,7 @@ Result<std::unique_ptr<Shard>> Shard::start(ShardPorts ports, BrokerSettings set
   if (state.access->failure()) return *state.access->failure();
   state.groups->start(at);
   state.transactions->start(at);
+  state.world->lake_waits = &state.lake_waits.emplace(*state.world, cluster);
   state.metrics.topics.set(static_cast<std::int64_t>(state.controller.topics().size()));
   state.ports.turn_soon();
   return shard;
@@ -425,6 +428,7 @@ void Shard::end_of_turn(At at) {
   state.trail->end_of_turn(at);
   state.tier->end_of_turn(at);
   state.stable_offsets->end_of_turn(at.now);
+  state.lake_waits->end_of_turn(at.now);
   state.elections.end_of_turn(at.now);
   state.deletions.end_of_turn(at.now);
   if (state.ports.cluster != nullptr) {

@@ -22,6 +22,7 @@ class AccessLog;
 class AuditTrail;
 class ClientLimits;
 class ConsumerService;
+class LakeWaits;
 class Removals;
 class SiteIndexes;
 class Throttles;
@@ -65,6 +66,7 @@ struct World {
   ClientLimits* limits = nullptr;
   Throttles* throttles = nullptr;
   SiteIndexes* site_indexes = nullptr;
+  LakeWaits* lake_waits = nullptr;
 
   // Whether the cluster has this partition, on any broker.
   bool exists(const std::string& topic, PartitionIndex index) const {

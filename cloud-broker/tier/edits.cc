@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <utility>
 
+#include "common/wire/lake_wait.h"
+
 namespace edgelog::broker::tier {
 
 namespace {
@@ -83,7 +85,8 @@ std::optional<Manifest> fold_page(Manifest& manifest, const Settings& settings, 
 }
 
 bool Retention::takes(const Tier::Oldest& oldest, std::uint64_t tier_bytes) const {
-  if (ms >= 0 && oldest.append_ms >= 0 && age_ms(oldest.append_ms) > ms) return true;
+  const std::int64_t extra_ms = oldest.end > unread_by_lake ? wire::lake_wait_ms_max : 0;
+  if (ms >= 0 && oldest.append_ms >= 0 && age_ms(oldest.append_ms) - extra_ms > ms) return true;
   return bytes >= 0 && tier_bytes - oldest.bytes + untiered_bytes >= static_cast<std::uint64_t>(bytes);
 }
 

@@ -33,6 +33,7 @@ struct Retention {
   std::int64_t ms = -1, bytes = -1;  // as the topic's; negative: unlimited
   std::uint64_t untiered_bytes = 0;  // that follow the bucket's in the log
   std::function<std::int64_t(std::int64_t stamp_ms)> age_ms;
+  Offset unread_by_lake{INT64_MAX};  // An object that reaches beyond it stays up to a week longer.
 
   // Whether an oldest object may go, of a tier that holds `tier_bytes` with it.
   bool takes(const Tier::Oldest& oldest, std::uint64_t tier_bytes) const;

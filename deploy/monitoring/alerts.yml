@@ -105,6 +105,15 @@ groups:
           cause: "Something other than the brokers has changed or deleted them, such as a lifecycle rule."
           remedy: "`edgelog status` names the offsets. Put the objects back from a copy of the bucket."
 
+      - alert: EdgelogEventsWaitForLake
+        expr: edgelog_alert_active{kind="lake_wait"} > 0
+        for: 10m
+        labels: {severity: critical}
+        annotations:
+          summary: "Expired events wait for a lake that has not stored them"
+          cause: "The lake is down or paused. They stay for a week at most, while a third of the disk is free."
+          remedy: "`edgelog status` names the lake. Start it, or remove the cause of its pause."
+
       - alert: EdgelogEventsOverdue
         expr: edgelog_topic_overdue_events > 0
         for: 10m

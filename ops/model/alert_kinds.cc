@@ -77,6 +77,9 @@ constexpr FaultRow faults[] = {
      "`edgelog losses --site SITE` says when and why. Remove the cause, and run `edgelog alert ack SITE`."},
     {"group_overtaken", today, critical, "Retention deleted unread events of {}", "group", "groups?show=attention",
      "Start the consumers or raise the retention. `edgelog group delete` removes an unused group."},
+    {"lake_wait", today, critical, "Expired events wait for a lake", "", "groups?show=attention",
+     "They stay for a week at most, while a third of the disk is free. Start the lake, or remove the cause of its pause. "
+     "If it is gone for good, run `edgelog group delete` for its group."},
     {"unreadable", today, warning, "Figures are incomplete", "", "", "Check the brokers."},
     {"offline", today, warning, "{} offline", "agent", "agents?show=offline",
      "Check the site's link and power, and whether it was revoked. `edgelog agent forget` removes a closed site."},

@@ -8,6 +8,7 @@
 #include "common/fleet/mapping_advice.h"
 #include "common/text/job_warning.h"
 #include "common/text/strings.h"
+#include "common/wire/lake_wait.h"
 #include "common/wire/operator_configs.h"
 #include "ops/model/format.h"
 #include "ops/model/loss_alerts.h"
@@ -33,8 +34,10 @@ Finding finding_by_reason(std::string kind, std::string subject, std::string rea
   return {std::move(kind), std::move(subject), std::move(reason), since_ms, std::move(cause)};
 }
 
-// Which broker reports a held name or a hole does not matter, and may change.
+// Which broker reports a held name, a hole or a lake does not matter, and may change.
 Finding finding_of_tier(const std::string& node, const std::string& problem) {
+  if (problem.starts_with(wire::lake_wait_problem))
+    return {"lake_wait", "", problem, unknown, problem.substr(0, problem.find(','))};
   switch (reported_cause(problem)) {
     case ReportedCause::held_name: return {"held_name", "", problem, unknown, problem};
     case ReportedCause::hole: return {"hole", "", problem, unknown, std::string(subject_of_hole(problem))};

@@ -12,11 +12,13 @@
 #include "cloud-broker/server/client_limits.h"
 #include "cloud-broker/server/handlers/collect.h"
 #include "cloud-broker/server/handlers/shared.h"
+#include "cloud-broker/server/lake_waits.h"
 #include "cloud-broker/server/removals.h"
 #include "cloud-broker/server/tiering/tier_service.h"
 #include "common/base/log.h"
 #include "common/text/percent.h"
 #include "common/text/strings.h"
+#include "common/wire/lake_wait.h"
 #include "common/wire/operator_configs.h"
 #include "common/wire/upkeep_states.h"
 
@@ -71,12 +73,19 @@ std::string expiring_groups_text(const World& world, WallMillis wall) {
   std::string list;
   for (const group::Coordinator* coordinator : world.groups.coordinators())
     for (const group::Listed& one : coordinator->list()) {
-      if (one.state != "Empty") continue;
+      if (one.state != "Empty" || wire::is_group_of_lake(one.group)) continue;
       const std::int64_t left_ms = least_time_to_expiry_ms(*coordinator->committed(one.group), settings, wall);
       if (left_ms < to_millis(settings.offsets_retention) / 3)
         append_figure(list, text::percent_encoded(one.group, is_letter), left_ms);
     }
   return list;
+}
+
+std::string problems_text(const World& world, WallMillis wall) {
+  std::string text = world.lake_waits->problem_text(wall) + world.tier->problem_text();
+  if (text.ends_with('\n')) text.pop_back();
+  text.resize(std::min(text.size(), wire::string_bytes_max));
+  return text;
 }
 
 std::string restored_text(const World& world) {
@@ -172,7 +181,7 @@ std::optional<std::string> operator_state(World& world, std::string_view name, W
   if (name == wire::brokers_state) return memberships_text(world);
   if (name == wire::limits_state) return fmt::format("{}", fmt::join(world.limits->notes(), "; "));
   if (name == wire::tier_state) return world.tier->state_text();
-  if (name == wire::tier_problem_state) return world.tier->problem_text();
+  if (name == wire::tier_problem_state) return problems_text(world, wall);
   if (name.starts_with(wire::deleted_state))
     return world.tier->deleted_text(name.substr(std::min(name.size(), wire::deleted_state.size() + 1)), wall);
   if (name == wire::audit_problem_state) return world.trail->problem();

@@ -28,6 +28,7 @@ Retention retention_of(Partition& partition, const Tier& tier, WallMillis wall) 
   Retention retention{.age_ms = [&log, wall](std::int64_t stamp_ms) { return log.age_ms(stamp_ms, wall); }};
   if (tier.whole || !settings.cleanup_delete) return retention;
   retention.ms = settings.retention_ms;
+  retention.unread_by_lake = log.unread_by_lake();
   retention.bytes = settings.retention_bytes;
   if (retention.bytes >= 0) retention.untiered_bytes = log.bytes_from(tier.end);
   return retention;

@@ -76,6 +76,20 @@ TEST_F(TightRetention, AnEventGoesWithinATenthOfItsRetentionOrAMinute) {
   }
 }
 
+TEST_F(TightRetention, ItWaitsAWeekAtMostForALake) {
+  world.create(1, keeping(hour_ms));
+  for (int i = 0; i < 10; ++i) ASSERT_EQ(write(), 0);
+  log().log().wait_for_lake(Offset{4});
+  for (int days = 0; days < 7; ++days) world.tick(milliseconds(day_ms));
+  pass(60);
+  EXPECT_EQ(log().log_start(), Offset{4});
+  EXPECT_TRUE(log().log().keeps_expired_for_lake());
+  world.tick(milliseconds(2 * hour_ms));
+  pass(60);
+  EXPECT_EQ(log().log_start(), log().end());
+  EXPECT_FALSE(log().log().keeps_expired_for_lake());
+}
+
 TEST_F(TightRetention, ASegmentSettingOfTheTopicWins) {
   TopicSettings settings = keeping(5'000);
   settings.derives_segment_ms = false;

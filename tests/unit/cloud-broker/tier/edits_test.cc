@@ -34,6 +34,9 @@ TEST(TierEdits, RetentionTakesWholeObjectsAndKeepsWhatItPromises) {
   EXPECT_EQ(retained_start(objects(10), {7'000, -1, 0, age_ms}), Offset{30});
   EXPECT_EQ(retained_start(objects(10), {-1, 250, 0, age_ms}), Offset{70});
   EXPECT_EQ(retained_start(objects(10), {-1, 250, 150, age_ms}), Offset{90});
+  EXPECT_EQ(retained_start(objects(10), {7'000, -1, 0, age_ms, Offset{15}}), Offset{10}) << "it waits for a lake";
+  const auto week_later = [&](std::int64_t stamp_ms) { return age_ms(stamp_ms) + std::int64_t{7} * 86'400'000; };
+  EXPECT_EQ(retained_start(objects(10), {7'000, -1, 0, week_later, Offset{15}}), Offset{30});
 }
 
 TEST(TierEdits, OnlyAPeriodThatIsOverIsMerged) {
