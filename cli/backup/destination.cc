@@ -66,20 +66,24 @@ bool is_paused(const Path& root) { return io::file_exists(root / settings_folder
 
 Result<Destination> find_destination(const Path& root, const Request& request) {
   if (request.target == "") return Error{Code::invalid, "expected a file or a folder, got an empty word"};
-  if (request.target && !has_nightly_backups(root)) return as_requested(request, *request.target);
-  const auto document = config::Document::from_file(nightly_settings(root));
+  // `edgelog setup --backup off` renames the file, whose keys still count.
+  const bool is_off = request.target && !has_nightly_backups(root);
+  const Path settings = is_off ? nightly_settings(root).replace_extension(".off") : nightly_settings(root);
+  if (is_off && !io::file_exists(settings)) return as_requested(request, *request.target);
+  const auto document = config::Document::from_file(settings);
   TRY(document);
   const config::Table table = document->root();
   const Path folder = table.required_text("folder");
   const std::int64_t days = table.integer("keep", Kept().days, {1, backups_kept_max});
   const std::vector<std::string> keys = table.texts("encrypt_to", {});
   Destination chosen = as_requested(request, request.target.value_or(folder / ""));
-  if (request.target && folder.is_absolute() && !lies_within(chosen.folder(), folder)) return chosen;
-
   TRY(document->finish());  // A misspelt `encrypt_to` must not give a plain file.
-  if (!folder.is_absolute())
-    return Error{Code::invalid, nightly_settings(root).string() + ": expected a full path as `folder`"};
+  if (!folder.is_absolute()) return Error{Code::invalid, settings.string() + ": expected a full path as `folder`"};
   chosen.recipients.insert(chosen.recipients.end(), keys.begin(), keys.end());
+  if (is_off || !lies_within(chosen.folder(), folder)) {
+    chosen.lake_recipients = chosen.recipients;
+    return chosen;
+  }
   if (!keys.empty()) chosen.lake_recipients = keys;
   if (!chosen.is_series() || !lies_within(folder, chosen.target)) return chosen;
   chosen.kind = Destination::Kind::nightly_series;

@@ -1,5 +1,6 @@
 #pragma once
-// Where a backup goes, and under which rules. The folder in backup.toml has that file's rules, whoever writes to it.
+// Where a backup goes, and under which rules. The keys in backup.toml encrypt every backup, and its folder has all of
+// that file's rules, whoever writes to it.
 #include <cstdint>
 #include <optional>
 #include <string>

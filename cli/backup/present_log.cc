@@ -76,6 +76,10 @@ std::span<const broker::disklog::EpochStart> PresentLog::metadata_epochs() const
 
 std::string PresentLog::cluster_id() const { return metadata_epochs().empty() ? "" : store_->identity().cluster_id; }
 
+bool PresentLog::has_whole_metadata() const {
+  return store_->find({broker::metadata_topic_id, PartitionIndex{0}})->damage().empty();
+}
+
 bool PresentLog::has_other_brokers() const {
   return !metadata_epochs().empty() && metadata_epochs().back().voters.size() > 1;
 }

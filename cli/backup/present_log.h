@@ -26,6 +26,8 @@ class PresentLog {
   // The id of the cluster whose log this is. It is empty for a broker that has not joined one yet.
   std::string cluster_id() const;
   bool has_other_brokers() const;
+  // Otherwise the inventory may lack users and topics.
+  bool has_whole_metadata() const;
 
  private:
   Status read(NodeId node);

@@ -2,9 +2,13 @@
 
 #include <fcntl.h>
 #include <fmt/format.h>
+#include <fmt/ranges.h>
 #include <pwd.h>
 #include <sys/file.h>
 
+#include "cli/backup/destination.h"
+#include "cli/backup/later_logins.h"
+#include "cli/backup/original_hosts.h"
 #include "cli/backup/report.h"
 #include "cloud-broker/cluster/left_cluster.h"
 #include "cloud-broker/restore/drivers/perform.h"
@@ -252,8 +256,8 @@ Status Restoration::stage() {
     report_.push_back(revocation_line(sites));
     if (sites.has_newer_ca)
       report_.emplace_back("The sites' CA: this server's is newer than the backup's, and was kept.");
-    report_.emplace_back("Passwords and tokens: as at the backup. Repeat a later `edgelog setup --renew-secrets`.");
-    if (!options_.choices.take_over) files_.pause_workers();
+    keep_later_secrets();
+    if (!options_.choices.take_over) pause();
   } else {
     report_.emplace_back("Revocations: unchanged, since no settings were restored.");
   }
@@ -261,6 +265,25 @@ Status Restoration::stage() {
   if (!warnings) return warnings.error();
   report_.insert(report_.end(), warnings->begin(), warnings->end());
   return Ok{};
+}
+
+// The files go with the log's users, or the services could not log in.
+void Restoration::keep_later_secrets() {
+  if (!later_logins_) {
+    report_.emplace_back("Passwords and tokens: as at the backup. Repeat a later `edgelog setup --renew-secrets`.");
+    return;
+  }
+  const std::size_t kept = files_.keep_later_secrets(options_.root, std::min(*later_logins_, outline_.heading.at));
+  report_.push_back(fmt::format("Passwords and tokens: none went back; {} kept.",
+                                ops::plural(static_cast<std::int64_t>(kept), "later file")));
+}
+
+void Restoration::pause() {
+  const OriginalHosts hosts = original_hosts(files_, options_.root);
+  files_.pause_workers(hosts.pause_lines());
+  if (!hosts.others.empty())
+    report_.push_back(fmt::format("This machine reaches none of {} until the take-over, so take over before they join.",
+                                  fmt::join(hosts.others, ", ")));
 }
 
 Status Restoration::build_log(const Path& staging) {
@@ -273,6 +296,9 @@ Status Restoration::build_log(const Path& staging) {
     if (!plan_.conflicts.empty())
       return Error{Code::io, "the bucket has changed since the check; run the restore again"};
   }
+  if (present_) later_logins_ = start_of_later_logins(*present_, options_.data, plan_, is_paused(options_.root));
+  const auto kept =
+      later_logins_ ? keep_later_logins(plan_, present_->inventory(), *later_logins_) : std::vector<std::string>();
   io::Loop loop;
   auto disk = io::PosixDisk::open(staging, [&loop](std::function<void()> work) { loop.post(std::move(work)); });
   if (!disk) return std::move(disk).error();
@@ -300,9 +326,9 @@ Status Restoration::build_log(const Path& staging) {
                                  ops::plural(builder.removed_keys(), "order")));
   if (findings_)
     losses.insert(losses.begin(), fmt::format("This cluster writes to {}/{}.", bucket_->url(), generation_));
-  for (const auto& lines : {losses, user_lines(*restored, replaced)})
+  for (const auto& lines : {losses, user_lines(*restored, replaced), kept})
     report_.insert(report_.end(), lines.begin(), lines.end());
-  return Ok{};
+  return note_age_of_logins(staging, options_.data, plan_, later_logins_);
 }
 
 Status Restoration::swap_in() {

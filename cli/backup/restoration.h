@@ -71,6 +71,8 @@ class Restoration {
   Status leave_cluster(const Path& staging) const;
   Status stage();
   Status build_log(const Path& staging);
+  void keep_later_secrets();
+  void pause();
   Status swap_in();
   std::vector<Path> folders() const;
 
@@ -85,7 +87,8 @@ class Restoration {
   restore::Plan plan_;
   std::int64_t file_bytes_ = 0;
   std::vector<std::string> occupied_, report_;
-  std::unique_ptr<PresentLog> present_;  // null: there is none, or it cannot be read
+  std::unique_ptr<PresentLog> present_;     // null: there is none, or it cannot be read
+  std::optional<WallMillis> later_logins_;  // as start_of_later_logins() gives it
   std::string uncounted_;
   std::vector<restore::Balance> balance_;
   std::vector<LakeRestore> lakes_;

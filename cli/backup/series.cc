@@ -95,7 +95,7 @@ Status Series::make_room(RoomNeeded needed) {
   return Ok{};
 }
 
-Status Series::give_way(std::int64_t reserve) {
+Status Series::give_way(const Path& log, std::int64_t reserve) {
   auto older = least_needed_first();
   TRY(older);
   if (older->empty()) return Ok{};
@@ -105,7 +105,9 @@ Status Series::give_way(std::int64_t reserve) {
   std::int64_t bytes = 0;
   for (const Path& file : *older) bytes += size_of(file);
   // Some file systems show freed room late, so it is counted: each byte becomes free, and no longer needs two.
-  std::int64_t missing = missing_room(folder_, {2 * bytes, reserve});
+  // Where only one of the two lacks room, its own quota is the cause, and the log gains nothing.
+  const RoomNeeded needed{2 * bytes, reserve};
+  std::int64_t missing = std::min(missing_room(log, needed), missing_room(folder_, needed));
   for (auto file = older->begin(); missing > 0 && file != older->end(); ++file) {
     missing -= 3 * size_of(*file);
     TRY(remove(*file));

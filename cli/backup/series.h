@@ -30,7 +30,7 @@ class Series {
   Status make_room(RoomNeeded needed);
   // For the log's own disk. Deletes files, but never the last good one, until the disk has `reserve` bytes free and
   // also twice what the older files take. So those have at most a third of the disk, and shrink as it fills.
-  Status give_way(std::int64_t reserve);
+  Status give_way(const Path& log, std::int64_t reserve);
   // Deletes the files beyond `kept`. `newest` stays whatever its name says, since a clock may go back.
   Status keep(Kept kept, const Path& newest);
   const std::vector<std::string>& deleted() const { return deleted_; }

@@ -166,10 +166,10 @@ ServerFiles::Sites ServerFiles::merge_register(const Path& root) {
   return sites;
 }
 
-void ServerFiles::pause_workers() {
+void ServerFiles::pause_workers(const std::string& lines) {
   const std::string path = Path(settings_folder) / worker::pause_file;
   if (entries_.contains(settings_folder))
-    entries_[path] = {{path, Type::file, 0644, "root", "root", {}}, std::string(worker::pause_reason) + '\n'};
+    entries_[path] = {{path, Type::file, 0644, "root", "root", {}}, std::string(worker::pause_reason) + '\n' + lines};
 }
 
 Result<std::vector<std::string>> ServerFiles::stage(const Path& root) const {

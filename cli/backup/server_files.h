@@ -31,14 +31,18 @@ class ServerFiles {
   // Adds what the register under `root` has learned since, if it is of the same CA or a related one, and keeps the
   // newest CA. A restore must not let a revoked site or a replaced key back in.
   Sites merge_register(const Path& root);
-  // Adds the file that keeps workers from starting their work (common/worker/pause.h).
-  void pause_workers();
+  // Keeps each password, token and key under `root` that was written at `since` or later, and backup.toml with its
+  // keys. A token that the present settings no longer name gets a new value. Returns how many files differ then.
+  std::size_t keep_later_secrets(const Path& root, WallMillis since);
+  // Adds the file that keeps workers from starting their work (common/worker/pause.h), with further lines.
+  void pause_workers(const std::string& lines);
 
   // Returns warnings. Afterwards swap_in_staged() puts each of folders() in its place.
   Result<std::vector<std::string>> stage(const Path& root) const;
 
  private:
   Sites keep_newest_ca(const std::string& present);
+  std::vector<std::string> settings_with_secret(const std::string& path) const;
 
   struct Entry {
     ServerFile file;  // without its content

@@ -64,7 +64,8 @@ class BackupRun {
         cut_(cut),
         heading_(heading),
         series_(to.folder(), heading.cluster_id, heading.at),
-        is_beside_log_(backup::are_on_one_disk(to.folder(), backup::data_directory(root))) {}
+        log_(backup::data_directory(root)),
+        is_beside_log_(backup::are_on_one_disk(to.folder(), log_)) {}
 
   Status run(Call& call, backup::ArchiveWriter& archive, BackupOutcome& outcome) {
     const Status written = write_file(archive);
@@ -98,12 +99,14 @@ class BackupRun {
   // Older files stay only while the log has room to double, which is also room for the next backup.
   Status give_way() {
     if (!is_beside_log_ || !to_.is_series()) return Ok{};
-    return series_.give_way(cut_.bytes() + std::max(free_bytes_min(), backup::margin_of_disk(to_.folder())));
+    return series_.give_way(log_, cut_.bytes() + std::max(free_bytes_min(), backup::margin_of_disk(log_)));
   }
 
   Status make_room(std::int64_t bytes) {
-    if (joins_series() && !is_beside_log_) return series_.make_room({bytes, 0});
-    return backup::check_room_for(to_.folder(), {bytes, free_bytes_min()});
+    const bool shares_files = backup::are_on_one_file_system(to_.folder(), log_);
+    if (is_beside_log_) TRY(backup::check_room_for(shares_files ? to_.folder() : log_, {bytes, free_bytes_min()}));
+    // Beside the log, only a quota of the folder can be in the way now.
+    return joins_series() ? series_.make_room({bytes, 0}) : backup::check_room_for(to_.folder(), {bytes, 0});
   }
 
   Status write_file(backup::ArchiveWriter& archive) {
@@ -200,6 +203,7 @@ class BackupRun {
   backup::Cut& cut_;
   const backup::Heading& heading_;
   backup::Series series_;
+  const backup::Path log_;
   const bool is_beside_log_;
   ByteProgress progress_;
   std::string text_;                   // the last words
@@ -216,7 +220,7 @@ Result<std::vector<std::string>> make_room_for_log(const backup::Path& root, con
   backup::Series series(to.folder(), cluster.id(), io::wall_now());
   if (to.is_series() && backup::are_on_one_disk(to.folder(), data) && !backup::is_paused(root) &&
       !backup::has_staging(data))
-    TRY(series.give_way(backup::margin_of_disk(to.folder())));
+    TRY(series.give_way(data, backup::margin_of_disk(data)));
   return series.deleted();
 }
 

@@ -80,7 +80,13 @@ Status InternalLog::replay_batches(Bytes run, const Take& take) {
     while (reader->next(each)) {
       if (!each.key) continue;
       const Offset offset = header->base_offset + each.offset_delta;
-      TRY(take({*each.key, each.value, offset, header->producer_id, {}, topic_id_of(each)}));
+      TRY(take({*each.key,
+                each.value,
+                offset,
+                header->producer_id,
+                {},
+                topic_id_of(each),
+                WallMillis{header->max_timestamp}}));
     }
     if (!reader->ok()) return Error{Code::corrupt, "internal log: malformed records"};
   }

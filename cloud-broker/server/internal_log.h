@@ -24,6 +24,7 @@ struct ReplayedRecord {
   ProducerId producer{no_producer};                      // set inside a transaction
   std::optional<record::TransactionMarker> marker = {};  // instead of key and value
   Uuid topic_id = {};
+  WallMillis at{};  // when it was appended
 };
 
 class InternalLog {

@@ -8,12 +8,25 @@
 #include <utility>
 
 #include "common/net/dial_failure.h"
+#include "common/net/rehearsal.h"
 #include "common/net/tcp_stream.h"
 
 namespace edgelog::io {
 namespace asio = boost::asio;
 using asio::ip::tcp;
 using boost::system::error_code;
+
+namespace {
+
+bool is_of_this_machine(asio::io_context& context, const tcp::endpoint& address) {
+  tcp::socket probe(context);
+  error_code error;
+  probe.open(address.protocol(), error);
+  if (!error) probe.bind({address.address(), 0}, error);
+  return !error;
+}
+
+}  // namespace
 
 struct Dialer::Attempt : std::enable_shared_from_this<Attempt> {
   static constexpr std::size_t failed_names_max = 1024;
@@ -37,6 +50,8 @@ struct Dialer::Attempt : std::enable_shared_from_this<Attempt> {
 
   // Numeric addresses bypass the resolver's single thread, which a slow DNS server can block.
   void resolve() {
+    if (restored == RestoredHost::other)
+      return dialer.loop_.post(unless_cancelled([this] { fail("connect", refusal_in_rehearsal(name.host)); }));
     for (const Address& one : dialer.options_.resolve ? dialer.options_.resolve(name) : std::vector{name}) {
       error_code is_name;
       const auto number = asio::ip::make_address(one.host, is_name);
@@ -45,7 +60,7 @@ struct Dialer::Attempt : std::enable_shared_from_this<Attempt> {
     if (dialer.options_.resolve || !addresses.empty()) return dialer.loop_.post(unless_cancelled([this] { begin(); }));
     resolver.async_resolve(name.host, std::to_string(name.port), tcp::resolver::numeric_service,
                            unless_cancelled([this](const error_code& error, const tcp::resolver::results_type& found) {
-                             if (error) return fail("resolve", error.message());
+                             if (error && restored == RestoredHost::none) return fail("resolve", error.message());
                              addresses.assign(found.begin(), found.end());
                              begin();
                            }));
@@ -53,9 +68,17 @@ struct Dialer::Attempt : std::enable_shared_from_this<Attempt> {
 
   // A caller may give up before all addresses were tried, so its next attempt continues where this one ended.
   void begin() {
+    if (restored == RestoredHost::own) stay_on_this_machine();
     if (dialer.failures_.size() >= failed_names_max) dialer.failures_.clear();
     first = dialer.failures_[name];
     try_next("no address");
+  }
+
+  // The certificate is still checked for the original's name, which the restored one has.
+  void stay_on_this_machine() {
+    std::erase_if(addresses,
+                  [this](const tcp::endpoint& one) { return !is_of_this_machine(dialer.loop_.context(), one); });
+    if (addresses.empty()) addresses.emplace_back(asio::ip::address_v4::loopback(), name.port);
   }
 
   void try_next(const std::string& last_error) {
@@ -133,6 +156,7 @@ struct Dialer::Attempt : std::enable_shared_from_this<Attempt> {
   const bool by_proxy;
   const Address name;  // what is dialled: the target, or the proxy
   const Done done;
+  const RestoredHost restored = restored_host(name.host);
   tcp::resolver resolver{dialer.loop_.context()};
   tcp::socket socket{dialer.loop_.context()};
   asio::steady_timer timer{dialer.loop_.context()};

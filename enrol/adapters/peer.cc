@@ -1,15 +1,26 @@
 #include "enrol/adapters/peer.h"
 
+#include "common/config/quantity.h"
 #include "common/enrol/client.h"
 #include "common/io/loop.h"
+#include "common/net/rehearsal.h"
 
 namespace edgelog::enrol {
+namespace {
+
+// What a rehearsal revokes must not spread to the real servers.
+bool is_of_original_cluster(const std::string& address) {
+  const auto endpoint = config::parse_endpoint(address);
+  return endpoint && io::restored_host(endpoint->host) != io::RestoredHost::none;
+}
+
+}  // namespace
 
 Result<std::vector<std::string>> Peer::addresses(ServerFolder& home) {
   std::vector<std::string> found;
   TRY(home.locked([&](const Register& known) {
     for (const Server& server : known.servers())
-      if (server.address != home.address()) found.push_back(server.address);
+      if (server.address != home.address() && !is_of_original_cluster(server.address)) found.push_back(server.address);
     return Ok{};
   }));
   return found;

@@ -16,6 +16,7 @@ from tests.deploy.installed_server import InstalledServer
 from tests.support import harness
 
 OUTSIDE = '192.0.2.200'  # The site, the webhooks and Apache Kafka run here.
+NEW_PASSWORD = 'the-password-after-the-leak'
 QUERY = """sql = "SELECT key, temperature_c FROM climate WHERE temperature_c > 30"
 from.climate = { temperature_c = "number" }
 to = "warm"
@@ -113,6 +114,21 @@ class Everything:
         api(server, 'carer', 'acts/name', {'key': 'north/hall', 'name': 'Great hall', 'room': 'Ground floor'})
         mark = {'site': 'north', 'key': 'north/meter', 'topic': 'energy', 'field': 'energy_wh', 'set': True}
         api(server, 'carer', 'acts/meter', mark)
+
+    def add_people_and_key(self, server: InstalledServer) -> None:
+        """From now on, every backup is encrypted."""
+        for user in ('leaver', 'visitor'):
+            server.run(f"edgelog user add {user} --role viewer --sites north --topics '*' --password-file /tmp/password")
+        key = server.run('mkdir /var/keys; cd /var/keys; age-keygen -o backup.key 2>/dev/null; age-keygen -y backup.key').strip()
+        write(server, '/etc/edgelog/backup.toml', f'encrypt_to = ["{key}"]\n', append=True)
+
+    def revoke(self, server: InstalledServer) -> None:
+        write(server, '/var/new.password', NEW_PASSWORD)
+        server.run('edgelog user remove leaver --yes; edgelog user password visitor --password-file /var/new.password')
+
+    def admitted(self, server: InstalledServer) -> list[tuple[str, str]]:
+        logins = ('visitor', NEW_PASSWORD), ('visitor', PASSWORD), ('leaver', PASSWORD)
+        return [login for login in logins if not server.attempt(f'curl -fs -u {":".join(login)} 127.0.0.1:8090/api/v1/sites')[1]]
 
     def add_work(self, server: InstalledServer) -> None:
         """Each server of a cluster gets the query and the sink."""

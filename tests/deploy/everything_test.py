@@ -6,7 +6,7 @@ import certificates
 import pytest
 
 from tests.compat.secured import SecuredKafka, password_of
-from tests.deploy.everything import OUTSIDE, Everything, write
+from tests.deploy.everything import NEW_PASSWORD, OUTSIDE, Everything, write
 from tests.deploy.history import PASSWORD
 from tests.deploy.installed_server import InstalledServer, ip, make_network
 from tests.support import harness
@@ -82,8 +82,18 @@ class WholeServer(harness.TestCase):
         print(f'After {step}', flush=True)
         self.everything.check_flow(server)
         self.everything.await_answers(server, expected)
+        self.assertEqual(self.everything.admitted(server), [('visitor', NEW_PASSWORD)])
         topics = server.run('edgelog topic list --show all --names').split()
         self.assertLessEqual({name for name in topics if name.startswith('edgelog.')}, ASKED.keys() | LEFT_BEHIND.keys())
+
+    def restore_in_place(self, server):
+        """The backup goes to another disk, and is older than a removal and a new password."""
+        self.everything.add_people_and_key(server)
+        server.run('mkdir /var/usb; edgelog backup /var/usb')
+        self.assertEqual(server.run('head -qc 14 /var/usb/*.backup*'), 'age-encryption')
+        self.everything.revoke(server)
+        server.run('edgelog restore /var/usb/*.backup.age --identity /var/keys/backup.key --take-over --yes')
+        server.run(f'edgelog setup {server.host}')
 
     def prepare_kafka(self, servers):
         """Step 1. Each user keeps its password, which only a test can know."""
@@ -99,7 +109,8 @@ class WholeServer(harness.TestCase):
         told = first.run(self.migrate)
         self.assertRegex(told, 'do NOT move.*\n  Smoke at north')
         for command, user in re.findall(r'^  (edgelog user add (\S+) .*)', told, re.M):
-            write(first, '/var/password', password_of(user) if user[-1].isdigit() else PASSWORD)
+            password = NEW_PASSWORD if user == 'visitor' else PASSWORD
+            write(first, '/var/password', password_of(user) if user[-1].isdigit() else password)
             first.run(f'{command} --password-file /var/password')
         for topic in ('energy', 'water'):
             first.run(f'edgelog topic create {topic} {admin}')
@@ -145,9 +156,12 @@ class WholeServer(harness.TestCase):
         self.assertEqual((expected['energy'], expected['water']), ([{'n': 12, 'total': 78}], [{'device': 'kept'}]))
         self.assertEqual([name for name in (*ASKED.values(), *expected) if not expected[name]], [])
 
+        self.restore_in_place(first)
+        self.check('a restore on the same machine', first, expected)
+
         first.run('edgelog backup')
-        first = first.replacement(self, {'/var/backups/nightly': '/var/copy'})
-        first.run(f'edgelog setup {first.host} --from /var/copy --yes')
+        first = first.replacement(self, {'/var/backups/nightly': '/var/copy', '/var/keys': '/var/keys'})
+        first.run(f'edgelog setup {first.host} --from /var/copy --identity /var/keys/backup.key --yes')
         self.check('the recovery', first, expected)
 
         servers = [first, InstalledServer(self), InstalledServer(self)]

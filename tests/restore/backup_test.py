@@ -118,14 +118,86 @@ class Backup(harness.TestCase):
         for line in (
             'doors +8 +5  3 since 20',
             'lifts +0 +0  none',
-            'remove them again: left\n',
-            'Added since, and gone: came\n',
+            'Users: came, stays.\n',
+            'still removed: left\n',
+            'kept so: came\n',
             'were kept: ams.',
             'Repeat each `edgelog lake erase`.* since 20',
         ):
             self.assertRegex(report, line)
         self.assertEqual(self.call('edgelog-enrol', 'list', *places).stdout, sites)
         self.assertTrue(list(self.data.glob('replaced-*/meta')))
+
+    def set_user(self, verb, user, password, *flags):
+        self.edgelog('user', verb, user, *flags, '--password-file', write_text(self.folder / 'given', password))
+
+    def logs_in(self, user, password):
+        return self.call('edgelog', 'topic', 'list', *self.login(user, password)).returncode == 0
+
+    def restore_and_start(self, file):
+        self.broker.stop()
+        report = self.edgelog('restore', file, '--root', self.root, '--yes')
+        self.start_broker()
+        return report
+
+    def test_nothing_that_was_revoked_comes_back_whichever_backup_follows(self):
+        etc = self.root / 'etc/edgelog'
+        files = {name: write_text(etc / name, 'old\n') for name in ('watch/kafka.password', 'watch/hook', 'note', 'events.token')}
+        write_text(etc / 'watch.toml', '[[notify]]\nurl_file = "/etc/edgelog/watch/hook"\n')
+        write_text(etc / 'console.toml', 'events_token_file = "/etc/edgelog/events.token"\n')
+        for user in ('left', 'changed'):
+            self.set_user('add', user, 'the first password', '--role', 'reader', '--topics', 'doors')
+        self.back_up()
+        monday = self.file.rename(self.folder / 'monday')
+        self.set_user('password', 'changed', 'the second password')
+        self.back_up()
+        self.edgelog('user', 'remove', 'left', '--yes')
+        self.set_user('password', 'changed', 'the third password')
+        for name in ('watch/kafka.password', 'watch/hook', 'note'):
+            files[name].write_text('new\n')
+        (etc / 'console.toml').write_text('')
+        for file in (monday, self.file):
+            self.restore_and_start(file)
+            self.assertEqual(self.edgelog('user', 'list', '--names').split(), ['changed'])
+            self.assertTrue(self.logs_in('changed', 'the third password'))
+            *others, token = (path.read_text() for path in files.values())
+            self.assertEqual(others, ['new\n', 'new\n', 'old\n'])
+            self.assertNotEqual(token, 'old\n')
+
+    def test_a_machine_that_has_missed_the_changes_takes_the_users_of_the_backup(self):
+        self.set_user('add', 'left', 'the first password', '--role', 'reader', '--topics', 'doors')
+        self.back_up()
+        monday = self.file.rename(self.folder / 'monday')
+        self.edgelog('user', 'remove', 'left', '--yes')
+        self.set_user('add', 'came', 'the first password', '--role', 'reader', '--topics', 'doors')
+        self.back_up()
+        self.broker.stop()
+        write_text(self.data / 'meta', 'unreadable')
+        self.assertIn('Users: left.\n  Repeat every removal', self.restore_and_start(monday))
+        self.assertIn('Users: came.\n', self.restore_and_start(self.file))
+        self.assertTrue(self.logs_in('came', 'the first password'))
+
+    def test_the_pause_lists_the_hosts_that_a_rehearsal_must_not_reach(self):
+        settings = self.root / 'etc/edgelog/broker.toml'
+        members = 'cluster = ["7=Log1.example.org:9094", "8=[2001:db8::8]:9094"]\n'
+        settings.write_text(f'{settings.read_text()}{members}advertised_listeners = ["public=log1.example.org:9093"]\n')
+        self.back_up()
+        self.broker.stop()
+        for root, others in (self.root, []), *[(self.folder / 'spare', ['other 2001:db8::8'])] * 2:
+            self.edgelog('restore', self.file, '--root', root, '--yes')
+            self.assertEqual((root / 'etc/edgelog/paused').read_text().splitlines()[1:], ['own log1.example.org', *others])
+
+    def test_the_servers_key_encrypts_a_backup_to_any_place(self):
+        key = self.folder / 'backup.key'
+        subprocess.run(['age-keygen', '-o', key], check=True, capture_output=True)
+        public = subprocess.check_output(['age-keygen', '-y', key], text=True).strip()
+        settings = write_text(self.root / 'etc/edgelog/backup.toml', f'folder = "/nightly"\nencrypt_to = ["{public}"]\n')
+        for name in ('backup.toml', 'backup.off'):
+            settings = settings.rename(settings.with_name(name))
+            (usb := self.folder / f'usb-{name}').mkdir()
+            for target in (usb, usb / 'one'):
+                self.edgelog('backup', target, '--root', self.root)
+            self.assertEqual([file.read_bytes()[:14] for file in usb.iterdir()], [b'age-encryption'] * 2)
 
     def test_status_warns_of_a_restore_and_of_the_log_that_it_has_replaced(self):
         self.back_up()

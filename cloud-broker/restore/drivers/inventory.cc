@@ -1,29 +1,36 @@
 #include "cloud-broker/restore/drivers/inventory.h"
 
 #include "cloud-broker/access/records.h"
+#include "cloud-broker/restore/drivers/users.h"
 #include "cloud-broker/server/internal_log.h"
 
 namespace edgelog::restore {
 namespace {
 
 void note_access(Inventory& inventory, const broker::ReplayedRecord& stored) {
-  const auto record = broker::access::decode(stored.key, stored.value);
-  if (!record || std::holds_alternative<broker::access::QuotaRecord>(*record) ||
-      std::holds_alternative<broker::access::ErasureRecord>(*record))
-    return;
-  const auto* const password = std::get_if<broker::access::CredentialRecord>(&*record);
-  std::string user = password ? password->user : std::get<broker::access::AclRecord>(*record).acl.principal;
-  if (!password && user.starts_with("User:")) user.erase(0, std::string_view("User:").size());
-  auto& records = inventory.users[user];
+  const auto user = user_of_record(stored.key, stored.value);
+  if (!user) return;
+  auto& records = inventory.users[*user];
   const Buffer key(stored.key.begin(), stored.key.end());
+  inventory.set_at[key] = stored.at;
   if (stored.value)
     records[key].assign(stored.value->begin(), stored.value->end());
   else
     records.erase(key);
-  if (records.empty()) inventory.users.erase(user);
+  if (records.empty()) inventory.users.erase(*user);
 }
 
 }  // namespace
+
+std::optional<std::string> user_of_record(Bytes key, std::optional<Bytes> value) {
+  constexpr std::string_view prefix = "User:";
+  const auto record = broker::access::decode(key, value);
+  if (!record) return std::nullopt;
+  if (const auto* const password = std::get_if<broker::access::CredentialRecord>(&*record)) return password->user;
+  const auto* const right = std::get_if<broker::access::AclRecord>(&*record);
+  if (right == nullptr) return std::nullopt;
+  return right->acl.principal.substr(right->acl.principal.starts_with(prefix) ? prefix.size() : 0);
+}
 
 Result<Inventory> take_inventory(broker::Store& store) {
   broker::Partition* const metadata = store.find({broker::metadata_topic_id, PartitionIndex{0}});

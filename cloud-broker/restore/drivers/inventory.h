@@ -18,6 +18,7 @@ struct Inventory {
   std::map<std::pair<std::string, PartitionIndex>, std::optional<Range>> partitions;
   // Each user's passwords and rights, as the metadata encodes them.
   std::map<std::string, std::map<Buffer, Buffer>> users;
+  std::map<Buffer, WallMillis> set_at;  // of each of those records
   broker::Controller controller{{}};
   ProducerId next_producer_id{0};
   LeaderEpoch epoch{0};  // above all that it has used

@@ -1,0 +1,100 @@
+#include "cli/backup/later_logins.h"
+
+#include <fmt/core.h>
+
+#include <algorithm>
+#include <set>
+
+#include "cloud-broker/restore/drivers/users.h"
+#include "common/io/files.h"
+#include "common/io/loop.h"
+#include "common/text/numbers.h"
+#include "common/text/strings.h"
+#include "common/wire/features.h"
+#include "ops/model/format.h"
+
+namespace edgelog::backup {
+namespace {
+
+constexpr const char* logins_age_file = "restored-users";
+constexpr WallMillis any_time{INT64_MIN};
+
+// The log's users lack what happened in between.
+struct LoginsAge {
+  WallMillis known_until, restored_at;
+};
+
+std::optional<LoginsAge> read_logins_age(const Path& data) {
+  const auto line = io::read_file(data / logins_age_file);
+  const std::vector<std::string> words = text::split(line ? *line : "", ' ');
+  if (words.size() != 3 || words[0] != "1") return std::nullopt;
+  return LoginsAge{WallMillis{text::number_in<std::int64_t>(words[1])},
+                   WallMillis{text::number_in<std::int64_t>(words[2])}};
+}
+
+// A restore may change the cluster's id, but no topic's. Some of Kafka's own topics have the same id everywhere.
+bool shares_a_topic(const broker::Controller& one, const broker::Controller& other) {
+  return std::ranges::any_of(one.topics(), [&](const auto& each) {
+    return !each.first.starts_with("__") && other.find(each.second.id) != nullptr;
+  });
+}
+
+std::string names_line(const char* heading, const std::set<std::string>& names) {
+  return heading + ops::joined(std::vector(names.begin(), names.end()));
+}
+
+}  // namespace
+
+std::optional<WallMillis> start_of_later_logins(const PresentLog& present, const Path& data, const restore::Plan& plan,
+                                                bool is_paused) {
+  if (!present.has_whole_metadata() || !shares_a_topic(present.inventory().controller, plan.metadata.controller))
+    return std::nullopt;
+  const auto age = read_logins_age(data);
+  if (!age) return plan.reaches;
+  if (plan.reaches <= age->known_until) return any_time;
+  // A spare machine that is still paused gets a newer backup of the real server.
+  return plan.reaches <= age->restored_at || is_paused ? std::nullopt : std::optional(plan.reaches);
+}
+
+std::vector<std::string> keep_later_logins(restore::Plan& plan, const Inventory& present, WallMillis since) {
+  std::set<std::string> removed, changed;
+  const std::map<Buffer, Buffer> saved = plan.metadata.records;
+  for (const auto& [key, value] : saved) {
+    const auto user = restore::user_of_record(key, Bytes(value));
+    if (!user) continue;
+    const auto now = present.users.find(*user);
+    if (now != present.users.end() && now->second.contains(key)) continue;
+    ASSERT(plan.metadata.add(key, std::nullopt));
+    (now == present.users.end() ? removed : changed).insert(*user);
+  }
+  for (const auto& [user, records] : present.users)
+    for (const auto& [key, value] : records) {
+      const auto before = saved.find(key);
+      if (present.set_at.at(key) < since || (before != saved.end() && before->second == value)) continue;
+      ASSERT(plan.metadata.add(key, Bytes(value)));
+      changed.insert(user);
+    }
+  // A broker without that feature would ignore the rights.
+  if (const std::string security(wire::security_feature); present.controller.features().contains(security)) {
+    const broker::EncodedMetadata feature = broker::encode(broker::FeatureRecord{security});
+    ASSERT(plan.metadata.add(feature.key, Bytes(*feature.value)));
+  }
+  std::vector<std::string> lines;
+  if (!removed.empty()) lines.push_back(names_line("  Removed since, and still removed: ", removed));
+  if (!changed.empty()) lines.push_back(names_line("  Added or changed since, and kept so: ", changed));
+  return lines;
+}
+
+Status note_age_of_logins(const Path& staging, const Path& data, const restore::Plan& plan,
+                          std::optional<WallMillis> kept_since) {
+  const WallMillis now = io::wall_now();
+  LoginsAge age{kept_since ? now : plan.reaches, now};
+  // A log that has missed some time still has.
+  if (const auto earlier = read_logins_age(data);
+      kept_since == any_time && earlier && earlier->known_until < earlier->restored_at)
+    age = *earlier;
+  return io::replace_file(staging / logins_age_file,
+                          fmt::format("1 {} {}\n", age.known_until.value(), age.restored_at.value()));
+}
+
+}  // namespace edgelog::backup

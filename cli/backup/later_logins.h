@@ -1,0 +1,25 @@
+#pragma once
+// A restore on the same machine keeps what has happened to users since the backup, so that nothing revoked comes back.
+// docs/internals/decisions/backup.md has the reasons.
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "cli/backup/present_log.h"
+#include "cloud-broker/restore/plan.h"
+
+namespace edgelog::backup {
+
+// This machine's passwords, rights and secret files count if they were set at this time or later. Nothing: it is
+// another installation, or was not in service when the backup was made. `data` is the directory of `present`.
+std::optional<WallMillis> start_of_later_logins(const PresentLog& present, const Path& data, const restore::Plan& plan,
+                                                bool is_paused);
+
+// Takes out of the plan each password and right that `present` lacks, and adds its later ones. Returns the report.
+std::vector<std::string> keep_later_logins(restore::Plan& plan, const Inventory& present, WallMillis since);
+
+// Tells the next restore how new the users of the log in `staging` are.
+Status note_age_of_logins(const Path& staging, const Path& data, const restore::Plan& plan,
+                          std::optional<WallMillis> kept_since);
+
+}  // namespace edgelog::backup
