@@ -75,7 +75,7 @@ bool run_gcm(CipherDirection direction, std::string_view token, std::string head
          (!encrypts || EVP_CIPHER_CTX_ctrl(cipher, EVP_CTRL_GCM_GET_TAG, gcm_tag_bytes, tag.data()) == 1);
 }
 
-// A password has no zero byte, so zeros can hide its length.
+// Neither a password nor a salt has a zero byte, so zeros can part them and hide their length.
 Status seal_password(SessionFile& file, std::string_view token, std::string password) {
   constexpr std::size_t block_bytes = 64;
   password.resize((password.size() / block_bytes + 1) * block_bytes, '\0');
@@ -91,7 +91,7 @@ std::optional<std::string> open_password(const SessionFile& file, std::string_vi
   std::string tag = file.sealed_password.substr(0, gcm_tag_bytes),
               password = file.sealed_password.substr(gcm_tag_bytes);
   if (!run_gcm(CipherDirection::decrypt, token, file.header(), password, tag)) return std::nullopt;
-  return password.substr(0, password.find('\0'));
+  return password;
 }
 
 // Without the sync, a power cut could bring back a session that has ended.
@@ -157,7 +157,7 @@ Result<std::string> SavedSessions::save(const Login& login) {
   if (*count >= sessions_max) return Error{Code::full, fmt::format("{} holds {} sessions already", folder_, *count)};
   std::string token = fmt::format("{}{}", saved_token_prefix, text::hex(sasl::random_bytes(32)));
   SessionFile file{login.name, now_().value() + 1000 * lifetime_seconds};
-  TRY(seal_password(file, token, login.password));
+  TRY(seal_password(file, token, login.password + '\0' + login.salt));
   TRY(io::replace_file(path_of(token), encode_session(file)));
   return token;
 }
@@ -166,9 +166,12 @@ Result<SavedSessions::Login> SavedSessions::open(std::string_view token) const {
   const Error ended{Code::invalid, "The token is wrong, or its session has ended."};
   const auto file = read_session(path_of(token));
   if (!file) return file.error().code == Code::io ? file.error() : ended;
-  auto password = open_password(*file, token);
+  const auto password = open_password(*file, token);
   if (!password || file->expires_ms <= now_().value()) return ended;
-  return Login{file->user, std::move(*password)};
+  std::string_view rest = *password;
+  Login login{file->user, std::string(text::take_until(rest, '\0'))};
+  login.salt = text::take_until(rest, '\0');
+  return login;
 }
 
 Status SavedSessions::remove(std::string_view token) const { return delete_session(folder_, path_of(token)); }

@@ -20,6 +20,7 @@ class SavedSessions {
 
   struct Login {
     std::string name, password;
+    std::string salt = {};  // as in Person
   };
 
   explicit SavedSessions(std::string folder, std::function<WallMillis()> now = io::wall_now);

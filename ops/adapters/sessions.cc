@@ -70,7 +70,7 @@ std::string Sessions::issue_token(const Session& session, Instant now) {
 Result<std::string> Sessions::issue_saved_token(const Session& session, Instant now) {
   if (!saved_ || !session.password || !may_stay_signed_in(*session.person))
     return Error{Code::locked, "This login cannot stay signed in."};
-  auto token = saved_->save({session.person->name, *session.password});
+  auto token = saved_->save({session.person->name, *session.password, session.person->salt});
   if (token) keep_token(*token, session, now);
   return token;
 }
@@ -83,6 +83,7 @@ void Sessions::keep_token(std::string_view token, const Session& session, Instan
   const std::string key = key_of("token", token);
   Kept kept{login->second.session, now, login->second.checked};
   kept.session.key = key;
+  kept.is_token = true;
   keep(key, std::move(kept));
 }
 
@@ -108,7 +109,8 @@ Result<Session> Sessions::by_saved_token(std::string_view token, Instant now) {
   await_free_check(lock, key, now);
   auto session = resume(lock, key, login->name, login->password, now);
   lock.unlock();
-  if (session ? may_stay_signed_in(*session->person) : !is_refused_login(session.error())) return session;
+  const bool holds = session && may_stay_signed_in(*session->person) && session->person->salt == login->salt;
+  if (holds || (!session && !is_refused_login(session.error()))) return session;
   TRY(log_out(token));
   return user_has_changed();
 }
@@ -166,6 +168,8 @@ Result<Session> Sessions::ask_brokers(Lock& lock, const std::string& key, const 
   checked_.notify_all();
   const auto found = kept_.find(key);
   if (found != kept_.end()) found->second.checking = false;
+  if (person && found != kept_.end() && found->second.is_token && person->salt != found->second.session.person->salt)
+    person = user_has_changed();
 
   if (!person) {
     if (is_refused_login(person.error())) kept_.erase(key);
@@ -174,7 +178,7 @@ Result<Session> Sessions::ask_brokers(Lock& lock, const std::string& key, const 
   }
   Session session{std::make_shared<const Person>(std::move(*person)), password, false, key, time_to_renew(key, now)};
   if (found != kept_.end())
-    found->second = {session, found->second.began, now};
+    found->second = {session, found->second.began, now, false, found->second.is_token};
   else if (is_new)  // Otherwise it was logged out meanwhile.
     keep(key, {session, now, now});
   session.is_new = is_new;

@@ -54,6 +54,7 @@ class Sessions {
     Session session;
     Instant began{}, checked{};
     bool checking = false;
+    bool is_token = false;  // It ends when its password is set again, even to the same text.
   };
   using Lock = std::unique_lock<std::mutex>;
 

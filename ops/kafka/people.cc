@@ -1,5 +1,6 @@
 #include "ops/kafka/people.h"
 
+#include "ops/kafka/login_proof.h"
 #include "ops/kafka/users.h"
 
 namespace edgelog::ops {
@@ -12,18 +13,22 @@ Error no_console_role() {
 }
 
 // Brokers are tried one at a time, so that one refusal ends the attempt and one that is down does not hide it.
-Result<std::unique_ptr<Cluster>> log_in_as(const ClusterOptions& personal) {
+Result<std::string> log_in_as(const ClusterOptions& personal) {
   Error failure = wrong_login();
   for (const Address& address : personal.bootstrap) {
-    ClusterOptions one = personal;
-    one.bootstrap = {address};
-    auto cluster = std::make_unique<Cluster>(std::move(one));
-    const Status reached = cluster->refresh();
-    if (reached) return cluster;
-    if (cluster->has_refused_login(address)) return wrong_login();
-    failure = reached.error();
+    auto salt = prove_login(personal, address);
+    if (salt) return salt;
+    if (salt.error().code == Code::invalid) return wrong_login();
+    failure = salt.error();
   }
   return failure;
+}
+
+// The superuser has no stored rights. On Apache Kafka, a user of this name may be an ordinary one.
+Result<bool> is_superuser(const ClusterOptions& personal) {
+  Cluster own(personal);
+  TRY(own.refresh());
+  return static_cast<bool>(read_user(own, "admin"));
 }
 
 }  // namespace
@@ -43,20 +48,23 @@ Result<Person> identify_person(const ClusterOptions& console, const std::string&
   };
   if (!is_plain(name) || !is_plain(password.value_or("none"))) return wrong_login();
   if (name == "*" || name == "ANONYMOUS" || (name == "admin" && !password)) return no_console_role();
-  if (password) {
-    const auto own = log_in_as(options_with_login(console, name, *password));
-    if (!own) return own.error();
-    // The superuser has no stored rights. On Apache Kafka, a user of this name may be an ordinary one.
-    if (name == "admin" && read_user(**own, name)) return Person{name, std::nullopt, true, true};
+  const auto salt =
+      password ? log_in_as(options_with_login(console, name, *password)) : Result<std::string>(std::string());
+  TRY(salt);
+  if (name == "admin" && password) {
+    const auto superuser = is_superuser(options_with_login(console, name, *password));
+    TRY(superuser);
+    // Each start of each broker gives its password another salt.
+    if (*superuser) return Person{name, std::nullopt, true, true};
   }
   Cluster cluster(console);
   TRY(cluster.refresh(watch_topic));
   const auto user = read_user(cluster, name);
   if (!user) return user.error();
-  if (auto scope = scope_of(user->rights)) return Person{name, std::move(scope)};
+  if (auto scope = scope_of(user->rights)) return Person{name, std::move(scope), false, false, *salt};
   const bool administers = is_administrator(user->rights);
   if (!administers && !is_auditor(user->rights)) return no_console_role();
-  return Person{name, std::nullopt, administers, true};
+  return Person{name, std::nullopt, administers, true, *salt};
 }
 
 }  // namespace edgelog::ops

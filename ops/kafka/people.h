@@ -15,6 +15,7 @@ struct Person {
   std::optional<Scope> scope = {};  // of a viewer
   bool administers = false;         // An administrator sees everything.
   bool audits = false;
+  std::string salt = {};  // It tells this password from an earlier one with the same text. Empty: that is unknown.
 };
 
 // Returns the console's options with another SASL login. The console itself must log in by SASL.

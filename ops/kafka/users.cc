@@ -11,6 +11,7 @@
 #include "common/wire/delete_acls.h"
 #include "common/wire/describe_acls.h"
 #include "common/wire/describe_user_scram_credentials.h"
+#include "ops/kafka/login_proof.h"
 
 namespace edgelog::ops {
 namespace {
@@ -136,7 +137,9 @@ std::string random_password() {
 // difference, and setting the same password again changes nothing and closes no connection.
 Status set_password(Cluster& cluster, const std::string& name, const std::string& password) {
   for (const sasl::Scram mechanism : sasl::scram_mechanisms) {
-    const sasl::Verifier decoy = sasl::decoy_verifier(mechanism, cluster.id(), name);
+    // A new salt ends the console's sessions. It has the form of an unknown user's, so that strangers see no
+    // difference.
+    const sasl::Verifier decoy = sasl::decoy_verifier(mechanism, sasl::random_bytes(32), name);
     const std::string salted = sasl::salted_password(mechanism, password, decoy.salt, decoy.iterations);
     TRY(alter_credential(
         cluster,
@@ -157,6 +160,17 @@ Status remove_rights(Cluster& cluster, const std::string& name, const Rights& ri
                      &wire::DeleteAclsResponse::filter_results);
 }
 
+namespace {
+
+bool has_password_already(const Cluster& cluster, const std::string& name, const UserChange& change) {
+  ClusterOptions personal = cluster.options();
+  if (!personal.security.login || change.before.mechanisms.size() < sasl::scram_mechanisms.size()) return false;
+  personal.security.login = {std::string(sasl::name_of(sasl::Scram::sha512)), name, change.password};
+  return static_cast<bool>(prove_login(personal, personal.bootstrap.at(0)));
+}
+
+}  // namespace
+
 // A first password comes first, so that a name that the brokers refuse never has rights. A password that replaces
 // another comes last, because that step cannot be taken back.
 Status change_user(Cluster& cluster, const std::string& name, const UserChange& change) {
@@ -168,7 +182,9 @@ Status change_user(Cluster& cluster, const std::string& name, const UserChange& 
   if (status) status = add_rights(cluster, name, denials);  // first, so that no Allow is ever without them
   if (status && denials != change.added) status = add_rights(cluster, name, change.added);
   if (status) status = remove_rights(cluster, name, change.removed);
-  if (status && !is_first && !change.password.empty()) status = set_password(cluster, name, change.password);
+  // Setting a password ends the user's connections and sessions, which a repeated script must not do.
+  if (status && !is_first && !change.password.empty() && !has_password_already(cluster, name, change))
+    status = set_password(cluster, name, change.password);
   if (status) return status;
 
   if (touches_rights) {

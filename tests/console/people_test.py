@@ -264,6 +264,17 @@ class Logins(unittest.TestCase):
         estate.api('audit', bearer(EVENTS_TOKEN), 403)
         estate.api('topics/edgelog.audit/messages', bearer(EVENTS_TOKEN), 403)
 
+    def test_a_session_stays_dead_when_its_user_returns_with_the_same_password(self):
+        def sign_in():
+            estate.add_user('returns', 'viewer', '--sites', 'north', '--topics', '*')
+            return until(lambda: estate.post('login', user='returns', password=password_of('returns'))[1].get('token'), 'a login')
+
+        token = sign_in()
+        estate.edgelog('user', 'remove', 'returns', '--yes')
+        sign_in()
+        until(lambda: estate.request('/api/v1/sites', bearer(token))[0] == 401, 'the session has ended')
+        estate.api('sites', 'returns')
+
     def test_the_shared_tokens_keep_working(self):
         self.assertTrue(events_of(bearer(EVENTS_TOKEN), 'doors'))
         self.assertEqual(len(estate.api('agents', bearer(STATE_TOKEN))['agents']), 2)

@@ -28,7 +28,7 @@ class SavedSessionsTest : public testing::Test {
     const auto identify = [this](const std::string& name, const std::optional<std::string>& given) -> Result<Person> {
       if (failure) return *failure;
       if (given != password) return Error{Code::invalid, "wrong"};
-      return administers ? Person{name, std::nullopt, true, true} : Person{name, Scope{}};
+      return administers ? Person{name, std::nullopt, true, true} : Person{name, Scope{}, false, false, salt};
     };
     sessions = std::make_unique<Sessions>(identify, saved.get());
   }
@@ -50,6 +50,7 @@ class SavedSessionsTest : public testing::Test {
   std::int64_t wall_ms = 1'800'000'000'000;
   Instant now = Instant{} + seconds(10'000);
   bool administers = false;
+  std::string salt = "first";
   std::optional<Error> failure;
   std::unique_ptr<SavedSessions> saved;
   std::unique_ptr<Sessions> sessions;
@@ -89,6 +90,18 @@ TEST_F(SavedSessionsTest, ARefusedLoginEndsItForGood) {
     EXPECT_FALSE(admits(token));
     EXPECT_THAT(files(), testing::IsEmpty());
   }
+}
+
+TEST_F(SavedSessionsTest, NoTokenOutlivesItsPasswordEvenIfTheSameTextReturns) {
+  const std::string unused = *stay();
+  restart();
+  const std::string saved_token = *stay();
+  const std::string short_token = sessions->issue_token(*sessions->by_password("ada", password, "home", now), now);
+  salt = "second";
+  wait(20'000);
+  for (const std::string& token : {unused, saved_token, short_token}) EXPECT_FALSE(admits(token));
+  EXPECT_THAT(files(), testing::IsEmpty());
+  EXPECT_TRUE(admits(*stay()));
 }
 
 TEST_F(SavedSessionsTest, ALogThatIsDownDoesNotEndIt) {
