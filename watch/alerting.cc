@@ -5,6 +5,7 @@
 
 #include "common/base/log.h"
 #include "common/worker/pause.h"
+#include "ops/kafka/compaction.h"
 #include "ops/model/document.h"
 #include "ops/model/format.h"
 #include "ops/model/loss_alerts.h"
@@ -93,6 +94,7 @@ class Alerting {
       TRY(term_.emplace(config_, cluster_, surveyed.term).alerts.load());
     }
     if (!paused_) TRY(update_and_send(surveyed));
+    check_compaction();
     if (io::boottime_now() < term_->chores_due) return Ok{};
     term_->chores_due = io::boottime_now() + chores_period;
     if (!paused_) {
@@ -102,6 +104,19 @@ class Alerting {
       if (surveyed.error.empty()) ping_outside();
     }
     return write_state(*surveyed.sites);
+  }
+
+  // Refusing to work would hold alarms back, so a topic that this login cannot mend is a fault.
+  void check_compaction() {
+    if (io::boottime_now() < compaction_due_) return;
+    compaction_due_ = io::boottime_now() + seconds(60);
+    std::string problem;
+    for (const char* topic : {alerts_topic, devices_topic, watch_topic}) {
+      const Status kept = keep_settings(cluster_, topic);
+      if (!kept && kept.error().code == Code::timeout) return;
+      if (!kept && problem.empty()) problem = kept.error().what;
+    }
+    board_.readiness.report("compaction", problem);
   }
 
   Status update_and_send(const Board::Surveyed& surveyed) {
@@ -172,7 +187,7 @@ class Alerting {
     board_.readiness.report("notify", problems.empty() ? "" : problems.front());
     board_.readiness.report("alarms", term_ && !paused_ ? term_->alerts.problem() : "");
     std::ranges::copy(dispatcher_.refusals(), std::back_inserter(problems));
-    for (const char* subject : {"alarms", "devices"})
+    for (const char* subject : {"alarms", "devices", "compaction"})
       if (std::string problem = problem_of(subject); !problem.empty()) problems.push_back(std::move(problem));
     board_.problems.store(problems);
   }
@@ -249,6 +264,7 @@ class Alerting {
   const std::vector<Audience> audiences_ = config_.audiences();
   Cluster cluster_{config_.cluster};
   Dispatcher dispatcher_{config_, board_};
+  Instant compaction_due_{};
   std::optional<Term> term_;
   UnstoredFaults unstored_{to_millis(config_.alert_after)};
   std::string last_problem_;

@@ -114,10 +114,20 @@ std::string login_advice(const Destination& d, const std::string& refusal) {
   return "; check user and password_file";
 }
 
+struct MailUpload {
+  std::string_view rest;
+  Transfer& transfer;
+  const std::function<void()>& handed_over;
+};
+
 std::size_t take_mail_bytes(char* to, std::size_t, std::size_t room, void* from) {
-  auto& rest = *static_cast<std::string_view*>(from);
-  const std::size_t size = rest.copy(to, room);
-  rest.remove_prefix(size);
+  auto& upload = *static_cast<MailUpload*>(from);
+  const std::size_t size = upload.rest.copy(to, room);
+  upload.rest.remove_prefix(size);
+  if (size == 0) {
+    upload.transfer.await_slow_answer();
+    upload.handed_over();
+  }
   return size;
 }
 
@@ -176,13 +186,14 @@ struct MailManner {
   bool tls_on_loopback = false;
 };
 
-Delivery send_mail(const Destination& d, const Message& message, MailManner manner = {}) {
+Delivery send_mail(const Destination& d, const Message& message, const std::function<void()>& handed_over,
+                   MailManner manner = {}) {
   // MAIL_RCPT_ALLOWFAILS, which libcurl has spelled in two ways.
   constexpr auto allow_failing_recipients = static_cast<CURLoption>(CURLOPTTYPE_LONG + 290);
   RecipientAnswers answers(d);
   const std::string mail = mail_text(message, d.from, d.to);
-  std::string_view rest = mail;
   Transfer transfer(url_with_greeting(d), d.ca_file);
+  MailUpload upload{mail, transfer, handed_over};
   const bool local = text::is_loopback(d.host) && d.ca_file.empty() && !manner.tls_on_loopback;
   const long tls = local ? CURLUSESSL_NONE : d.password.empty() && d.ca_file.empty() ? CURLUSESSL_TRY : CURLUSESSL_ALL;
   transfer.set(CURLOPT_USE_SSL, tls);
@@ -197,7 +208,7 @@ Delivery send_mail(const Destination& d, const Message& message, MailManner mann
   transfer.set(CURLOPT_MAIL_FROM, d.from.c_str());
   transfer.set_list(CURLOPT_MAIL_RCPT, d.to);
   transfer.set(CURLOPT_UPLOAD, 1L);
-  transfer.set(CURLOPT_READDATA, &rest);
+  transfer.set(CURLOPT_READDATA, &upload);
   transfer.set(CURLOPT_READFUNCTION, take_mail_bytes);
   transfer.set(allow_failing_recipients, 1L);
   transfer.set(CURLOPT_DEBUGDATA, &answers);
@@ -207,10 +218,10 @@ Delivery send_mail(const Destination& d, const Message& message, MailManner mann
   if (!refusal) return answers.delivery();
   constexpr int must_start_tls = 530;
   if (local && transfer.status() == must_start_tls && d.url.starts_with("smtp:"))
-    return send_mail(d, message, {manner.password_logins, true});
+    return send_mail(d, message, handed_over, {manner.password_logins, true});
   // No password was tried, so the server offers only other logins, such as NTLM.
   if (manner.password_logins && !by_token && transfer.login_failed() && transfer.mail_refusal().empty())
-    return send_mail(d, message, {false, manner.tls_on_loopback});
+    return send_mail(d, message, handed_over, {false, manner.tls_on_loopback});
   if (transfer.login_failed()) refusal->what += login_advice(d, transfer.mail_refusal());
   // 552 is about the size, which a server may also refuse when it is announced.
   if (transfer.status() == 552 || (answers.sent_content() && transfer.mail_refusal().starts_with('5')))
@@ -273,12 +284,12 @@ Destination read_destination(const config::Table& table) {
   return d;
 }
 
-Delivery deliver(const Destination& destination, const Message& message) {
+Delivery deliver(const Destination& destination, const Message& message, const std::function<void()>& handed_over) {
   Destination d = destination;
   const Result<std::string> secret = d.token_command.empty() ? d.password : token_of(d.token_command);
   if (secret) d.password = *secret;
   Delivery sent = !secret  ? Delivery{.refusal = Refusal{secret.error().what}}
-                  : d.mail ? send_mail(d, message)
+                  : d.mail ? send_mail(d, message, handed_over)
                            : post_webhook(d, message);
   if (sent.refusal) sent.refusal->what = fmt::format("cannot send to {}: {}", d.name(), sent.refusal->what);
   return sent;

@@ -1,5 +1,7 @@
 #pragma once
 // Where alerts go: a webhook or a mail server, reached with libcurl. Any thread; each call has its own connection.
+#include <functional>
+
 #include "common/config/table.h"
 #include "watch/alerts/formats.h"
 #include "watch/alerts/retries.h"
@@ -32,8 +34,10 @@ struct Delivery {
   std::optional<Refusal> refusal = {};    // nobody has got it
 };
 
-// Both wait for at most 20 seconds, and a token_command for 30 more.
-Delivery deliver(const Destination& destination, const Message& message);
+// Both wait for at most 20 seconds, and a token_command for 30 more. Once a mail server has the whole mail,
+// `handed_over` is called, and the server has ten minutes to answer.
+Delivery deliver(
+    const Destination& destination, const Message& message, const std::function<void()>& handed_over = [] {});
 Status ping(const std::string& url);
 
 }  // namespace edgelog::ops::watch

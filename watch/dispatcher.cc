@@ -13,6 +13,14 @@ namespace {
 // A storm is grouped by making its messages wait. Programs get four a second, and people have an Allowance.
 constexpr Duration program_pause = milliseconds(250), message_pause = seconds(1);
 constexpr Duration repost_period = seconds(60);
+constexpr Duration slow_answer_after = seconds(1);
+constexpr std::ptrdiff_t unanswered_mails_max = 32;  // of one channel; each has a connection
+
+bool has_answer(const std::future<Delivery>& sending) {
+  return sending.valid() && sending.wait_for(std::chrono::seconds(0)) == std::future_status::ready;
+}
+
+bool lacks_answer(const std::future<Delivery>& sending) { return sending.valid() && !has_answer(sending); }
 
 std::int64_t steady_now_ms() { return io::boottime_now().value() / 1'000'000; }
 
@@ -33,6 +41,7 @@ void add_once(std::vector<std::string>& texts, const std::string& text) {
 bool Dispatcher::is_free(const Line& line, const Destination& destination, Channel channel) const {
   const Instant now = io::boottime_now();
   if (board_.stopping || line.taken || now < line.free_at) return false;
+  if (std::ranges::count_if(line.unmarked, lacks_answer, &Unmarked::answer) >= unanswered_mails_max) return false;
   const auto& limits = channel == Channel::dangers ? danger_limits_ : rate_limits_;
   const auto limit = limits.find(destination.url);
   if (limit != limits.end() && limit->second.wait_ms(steady_now_ms()) > 0) return false;
@@ -50,7 +59,10 @@ void Dispatcher::start(Line& line, const Destination& destination, Message messa
   line.taken = std::move(taken);
   board_.has_unmarked_messages = true;
   line.free_at = io::boottime_now() + (destination.reaches_people() ? message_pause : program_pause);
-  std::packaged_task<Delivery()> task([destination, sent = std::move(message)] { return deliver(destination, sent); });
+  line.handed_over_at = std::make_shared<std::atomic<Instant>>(never);
+  std::packaged_task<Delivery()> task([destination, sent = std::move(message), at = line.handed_over_at] {
+    return deliver(destination, sent, [&at] { *at = io::boottime_now(); });
+  });
   line.sending = task.get_future();
   std::thread(std::move(task)).detach();
 }
@@ -79,26 +91,53 @@ void Dispatcher::finish(Line& line, const Destination& destination, Channel chan
   const Delivery sent = line.sending.get();
   line.arrived = !sent.refusal;
   if (sent.refusal) return retry_later(line, destination, channel, *sent.refusal);
+  note_arrival(line, destination, channel, line.title, sent);
+}
+
+void Dispatcher::note_arrival(Line& line, const Destination& destination, Channel channel, const std::string& title,
+                              const Delivery& sent) {
   line.failure.clear();
   line.failures = 0;
   line.brief = false;
   rate_limits_[destination.url].note_success();
   danger_limits_[destination.url].note_success();
   // The title of an alarm names a device, which does not belong in a log.
-  if (!line.title.empty())
-    LOG(info, "sent to {}: {}", destination.name(), carries_alarms(channel) ? "news of alarms" : line.title);
+  if (!title.empty())
+    LOG(info, "sent to {}: {}", destination.name(), carries_alarms(channel) ? "news of alarms" : title);
   board_.messages.add();
-  if (destination.reaches_people()) line.allowance.spend(line.danger_sites, steady_now_ms());
   refusals_[destination.audience.id] = sent.problem;
   if (!sent.problem.empty()) LOG(warning, "{}", sent.problem);
+}
+
+// A destination has one cursor. So after a mail has failed, the next one also repeats those that began meanwhile.
+void Dispatcher::collect_slow_answers(Line& line, const Destination& destination, Channel channel) {
+  for (auto mail = line.unmarked.begin(); mail != line.unmarked.end(); ++mail) {
+    if (!has_answer(mail->answer)) continue;
+    const Delivery sent = mail->answer.get();
+    if (!sent.refusal) {
+      note_arrival(line, destination, channel, mail->title, sent);
+      continue;
+    }
+    line.unmarked.erase(mail, line.unmarked.end());
+    line.sending = {};
+    return retry_later(line, destination, channel, *sent.refusal);
+  }
 }
 
 void Dispatcher::collect(Journal& journal, Channel channel) {
   for (const Destination& destination : config_.destinations) {
     Line& line = line_of(destination, channel);
-    if (line.sending.valid() && line.sending.wait_for(std::chrono::seconds(0)) == std::future_status::ready)
-      finish(line, destination, channel);
-    if (std::exchange(line.arrived, false)) std::exchange(line.taken, nullptr)(journal);
+    collect_slow_answers(line, destination, channel);
+    if (has_answer(line.sending)) finish(line, destination, channel);
+    // A digest stays due until it is marked.
+    const bool is_slow = line.sending.valid() && channel != Channel::digest &&
+                         line.handed_over_at->load() <= io::boottime_now() + Duration{-slow_answer_after.value()};
+    if (std::exchange(line.arrived, false) || is_slow) {
+      if (destination.reaches_people()) line.allowance.spend(line.danger_sites, steady_now_ms());
+      line.unmarked.push_back({std::move(line.sending), line.title, std::exchange(line.taken, nullptr), line.last_id});
+    }
+    for (; !line.unmarked.empty() && !line.unmarked.front().answer.valid(); line.unmarked.pop_front())
+      line.unmarked.front().taken(journal);
   }
 }
 
@@ -110,7 +149,7 @@ void Dispatcher::send_news_to(const Destination& destination, Journal& journal, 
   // nothing collects that danger's answer.
   if (audience.people && channel != Channel::outage && line_of(destination, Channel::dangers).sending.valid()) return;
   const Part part = part_on(channel);
-  News news = journal.news_for(audience, part);
+  News news = journal.news_for(audience, part, line.unmarked.empty() ? 0 : line.unmarked.back().last_id);
   if (audience.people) news.first_dangers = line.allowance.first_dangers_in(news, steady_now_ms());
   if (news.first_dangers.empty() && !line.allowance.has_room(steady_now_ms())) return;
   const bool keeps_state = destination.format == Format::alertmanager;
@@ -124,7 +163,7 @@ void Dispatcher::send_news_to(const Destination& destination, Journal& journal, 
     line.repost_at = io::boottime_now() + repost_period;
   }
   if (news.empty()) {
-    journal.mark_sent(audience, journal.last_id(), part);
+    if (line.unmarked.empty()) journal.mark_sent(audience, journal.last_id(), part);
     line.brief = false;
     return line.failure.clear();  // nothing waits for it any more, so no success would clear this
   }
@@ -133,6 +172,7 @@ void Dispatcher::send_news_to(const Destination& destination, Journal& journal, 
   Message message = carries_alarms(channel) ? alarm_message(std::move(news), sender, audience)
                                             : fault_message(std::move(news), sender, audience);
   if (!changed) message.title.clear();
+  line.last_id = journal.last_id();
   start(line, destination, std::move(message),
         [&line, &audience, part, id = journal.last_id(), taken = std::move(told)](Journal& its) {
           its.mark_sent(audience, id, part);
@@ -168,14 +208,14 @@ void Dispatcher::send_digests(Journal& journal, const Digests& digests, const Di
 }
 
 void Dispatcher::note_marks_stored() {
-  board_.has_unmarked_messages =
-      std::ranges::any_of(lines_, [](const auto& entry) { return entry.second.taken != nullptr; });
+  board_.has_unmarked_messages = std::ranges::any_of(
+      lines_, [](const auto& entry) { return entry.second.taken || !entry.second.unmarked.empty(); });
 }
 
 bool Dispatcher::is_sending() const {
   return std::ranges::any_of(lines_, [](const auto& entry) {
-    return entry.second.sending.valid() &&
-           entry.second.sending.wait_for(std::chrono::seconds(0)) != std::future_status::ready;
+    return lacks_answer(entry.second.sending) ||
+           std::ranges::any_of(entry.second.unmarked, lacks_answer, &Unmarked::answer);
   });
 }
 

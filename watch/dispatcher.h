@@ -1,6 +1,8 @@
 #pragma once
 // Sends the news of journals to the destinations. Each message is sent on a thread of its own, so a destination that
 // hangs delays no other, and a storm of faults delays no alarm. One thread owns the dispatcher; no call blocks.
+#include <atomic>
+#include <deque>
 #include <future>
 
 #include "ops/model/alerts.h"
@@ -12,7 +14,8 @@ namespace edgelog::ops::watch {
 
 class Dispatcher {
  public:
-  // A destination has one message of each channel on its way at most, and an allowance for each.
+  // A destination has an allowance for each channel, and gets one message of each at a time. Only a mail that its
+  // server has, but is slow to answer, lets the next one begin.
   enum class Channel : std::uint8_t { dangers, alarms, faults, outage, digest };
 
   Dispatcher(const WatchConfig& config, Board& board) : config_(config), board_(board) {}
@@ -36,7 +39,18 @@ class Dispatcher {
   void stand_by();
 
  private:
+  // A message that is not marked as sent yet, because it or an earlier one waits for its answer.
+  struct Unmarked {
+    std::future<Delivery> answer;  // It is not valid once the message has arrived.
+    std::string title;
+    std::function<void(Journal&)> taken;
+    std::int64_t last_id = 0;
+  };
+
   struct Line {
+    std::deque<Unmarked> unmarked;                         // oldest first
+    std::shared_ptr<std::atomic<Instant>> handed_over_at;  // of the message that is on its way
+    std::int64_t last_id = 0;                              // of the changes in it
     std::future<Delivery> sending;
     std::string title;                    // of that message
     std::function<void(Journal&)> taken;  // notes that it has arrived
@@ -54,6 +68,9 @@ class Dispatcher {
   bool is_free(const Line& line, const Destination& destination, Channel channel) const;
   void start(Line& line, const Destination& destination, Message message, std::function<void(Journal&)> taken);
   void finish(Line& line, const Destination& destination, Channel channel);
+  void note_arrival(Line& line, const Destination& destination, Channel channel, const std::string& title,
+                    const Delivery& sent);
+  void collect_slow_answers(Line& line, const Destination& destination, Channel channel);
   void retry_later(Line& line, const Destination& destination, Channel channel, const Refusal& refusal);
   void send_news_to(const Destination& destination, Journal& journal, Channel channel);
 

@@ -1,20 +1,47 @@
 #include "watch/transfer.h"
 
 #include <fmt/core.h>
+#include <sys/socket.h>
 
+#include "common/io/loop.h"
 #include "common/text/numbers.h"
 #include "common/text/utf8.h"
 #include "ops/model/format.h"
 
 namespace edgelog::ops::watch {
+namespace {
+constexpr long mail_answer_seconds = 600;
+}  // namespace
 
 Transfer::Transfer(const std::string& url, const std::string& ca_file) {
   reset({.url = url, .user_agent = "edgelog-watch", .ca_file = ca_file});
-  set(CURLOPT_TIMEOUT, 20L);
+  // libcurl's own timeout cannot change during a transfer.
+  set(CURLOPT_CONNECTTIMEOUT_MS, static_cast<long>(to_millis(timeout_)));
+  set(CURLOPT_SERVER_RESPONSE_TIMEOUT, 2 * mail_answer_seconds);
+  set(CURLOPT_XFERINFODATA, this);
+  set(CURLOPT_XFERINFOFUNCTION, check_deadline);
+  set(CURLOPT_NOPROGRESS, 0L);
   set(CURLOPT_WRITEDATA, &answer_);
   set(CURLOPT_WRITEFUNCTION, keep_answer);
   set(CURLOPT_HEADERDATA, &refusal_);
   set(CURLOPT_HEADERFUNCTION, keep_refusal);
+}
+
+void Transfer::await_slow_answer() {
+  timeout_ = seconds(mail_answer_seconds);
+  began_ = io::boottime_now();
+}
+
+int Transfer::check_deadline(void* transfer, curl_off_t, curl_off_t, curl_off_t, curl_off_t) {
+  const auto& self = *static_cast<const Transfer*>(transfer);
+  return io::boottime_now() >= self.began_ + self.timeout_ ? 1 : 0;
+}
+
+// Otherwise libcurl waits once more, for the answer to QUIT.
+void Transfer::hang_up() {
+  curl_socket_t socket = CURL_SOCKET_BAD;
+  if (curl_easy_getinfo(get(), CURLINFO_ACTIVESOCKET, &socket) == CURLE_OK && socket != CURL_SOCKET_BAD)
+    ::shutdown(socket, SHUT_RD);
 }
 
 // libcurl reads a date too, but takes each number for seconds, and newer versions cut it at six hours of them.
@@ -28,7 +55,9 @@ std::int64_t Transfer::asked_pause_ms(std::int64_t unit_ms) {
 }
 
 std::optional<Refusal> Transfer::perform(std::int64_t retry_unit_ms) {
+  began_ = io::boottime_now();
   code_ = curl_easy_perform(get());
+  hang_up();
   if (code_ == CURLE_OK) {
     // A connector of Teams answers with status 200 even if Teams has refused the message.
     constexpr std::string_view relayed = "Microsoft Teams endpoint returned HTTP error ";
@@ -39,7 +68,8 @@ std::optional<Refusal> Transfer::perform(std::int64_t retry_unit_ms) {
     return Refusal{fmt::format("it answered with status {}{}", status(), quoted_answer()),
                    cause_of_http_status(real_status), asked_pause_ms(retry_unit_ms)};
   }
-  std::string why = describe(code_);
+  std::string why =
+      code_ == CURLE_ABORTED_BY_CALLBACK ? "timed out after " + duration_text(to_millis(timeout_)) : describe(code_);
   if (!refusal_.text.empty()) why += fmt::format(" (\"{}\")", printable(refusal_.text));
   if (code_ == CURLE_PEER_FAILED_VERIFICATION) why += "; for a private CA, set ca_file";
   if (code_ == CURLE_SSL_CONNECT_ERROR) why += "; a mail server on port 25 or 587 needs smtp://";

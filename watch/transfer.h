@@ -2,6 +2,7 @@
 // One request to a webhook or one mail, with the reason if it fails. One thread.
 #include <optional>
 
+#include "common/base/time.h"
 #include "common/curl/handle.h"
 #include "watch/alerts/retries.h"
 
@@ -11,7 +12,9 @@ class Transfer : public curl::Handle {
  public:
   Transfer(const std::string& url, const std::string& ca_file);
 
-  // Waits for at most 20 seconds. Returns nothing if the other side has taken it.
+  // Call it once a mail server has the whole mail. The server then has ten minutes to answer (RFC 5321, 4.5.3.2.6).
+  void await_slow_answer();
+  // Waits for at most 20 seconds otherwise. Returns nothing if the other side has taken it.
   std::optional<Refusal> perform(std::int64_t retry_unit_ms = 1000);
 
   bool login_failed() const { return code_ == CURLE_LOGIN_DENIED; }
@@ -25,6 +28,8 @@ class Transfer : public curl::Handle {
     std::string text;
     bool goes_on = false;  // in the next line
   };
+  static int check_deadline(void* transfer, curl_off_t, curl_off_t, curl_off_t, curl_off_t);
+  void hang_up();
   static std::size_t keep_answer(char* data, std::size_t, std::size_t size, void* answer);
   static std::size_t keep_refusal(char* data, std::size_t, std::size_t size, void* refusal);
   std::int64_t asked_pause_ms(std::int64_t unit_ms);
@@ -33,6 +38,8 @@ class Transfer : public curl::Handle {
   MailRefusal refusal_;
   std::string answer_, secret_;
   CURLcode code_ = CURLE_OK;
+  Duration timeout_ = seconds(20);
+  Instant began_{};
 };
 
 }  // namespace edgelog::ops::watch

@@ -72,6 +72,10 @@ Status report_settings(Call& call, Cluster& to, Lines& lines) {
     lines.push_back(fmt::format("{} {} that the old cluster has removed.", is_dry_run ? "Would remove" : "Removed",
                                 plural(summary.removed, "setting")));
   if (lines.empty()) lines.emplace_back("There is no setting left to copy.");
+  if (!summary.uncompacted.empty())
+    lines.push_back(
+        fmt::format("{} these topics of the new cluster compacted, or retention would delete their settings: {}.",
+                    is_dry_run ? "Would make" : "Made", joined(summary.uncompacted)));
   if (!summary.newer.empty())
     lines.push_back(fmt::format("These were set later in the new cluster, and stay as they are there: {}.",
                                 counts_text(summary.newer)));

@@ -5,6 +5,7 @@
 
 #include "cli/import/undo_rights.h"
 #include "ops/adapters/terminal.h"
+#include "ops/kafka/compaction.h"
 #include "ops/kafka/follower.h"
 #include "ops/kafka/table_writer.h"
 #include "ops/kafka/workers.h"
@@ -107,6 +108,9 @@ Result<SettingsCopy> SettingsCopy::plan(Cluster& from, Cluster& to) {
     if (!old) return old.error();
     const auto present = read_settings(to, kind.topic);
     if (!present) return present.error();
+    const auto deletes = deletes_settings(to, std::string(kind.topic));
+    if (!deletes) return deletes.error();
+    if (*deletes) copy.summary_.uncompacted.emplace_back(kind.topic);
     copy.changes_.emplace_back(kind.topic, changes_for(std::move(*old), *present, copy.summary_));
   }
   for (Counts* counts : {&copy.summary_.copied, &copy.summary_.newer, &copy.summary_.replaced}) counts->erase("");
@@ -114,6 +118,7 @@ Result<SettingsCopy> SettingsCopy::plan(Cluster& from, Cluster& to) {
 }
 
 Status SettingsCopy::write(Cluster& to) const {
+  for (const std::string& topic : summary_.uncompacted) TRY(keep_settings(to, topic));
   for (const auto& [topic, settings] : changes_) TRY(write_settings(to, topic, settings));
   return Ok{};
 }

@@ -13,6 +13,7 @@ class SettingsCopy {
     std::int64_t removed = 0;
     Counts newer;     // These differ, and stay, because the new cluster's is later.
     Counts replaced;  // These were set in the new cluster itself, and yield to a later change in the old one.
+    std::vector<std::string> uncompacted;  // topics of the new cluster, which write() makes compacted first
   };
   struct Setting {
     std::int64_t time_ms = 0;

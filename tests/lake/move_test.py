@@ -97,8 +97,10 @@ class Move(UnionTest):
         self.old.edgelog('topic', 'create', 'edgelog.devices', '--partitions', '1', '--compact')
         for device in ('a', 'b', 'c'):
             limit(self.old, device, '--above', '1')
-        self.assertIn('Would copy 3 alarm rules', self.migrate('--dry-run'))
+        self.world.edgelog('topic', 'create', 'edgelog.devices', '--partitions', '1')  # as a curious consumer does
+        self.assertRegex(self.migrate('--dry-run'), 'Would copy 3 alarm rules.*\nWould make .* compacted.*: edgelog.devices')
         self.assertIn('Copied 3 alarm rules', self.migrate())
+        self.assertIn('"compact"', self.world.edgelog('topic', 'describe', 'edgelog.devices', '--json'))
         limit(self.old, 'a', '--above', '2')
         limit(self.old, 'b', '--remove')
         limit(self.world, 'c', '--above', '3')

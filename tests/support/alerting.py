@@ -7,6 +7,7 @@ with MailServer() as mail:
     watch.stop()
 """
 
+import asyncio
 import base64
 import email
 import email.policy
@@ -47,6 +48,8 @@ class MailServer:
                 ),
             }
         self.exchange, self.login, self.unwanted = exchange, login, None
+        self.answers, self.answer = threading.Event(), '250 OK'  # While that is clear, it keeps mails unconfirmed.
+        self.answers.set()
         self.controller = Controller(
             self, hostname='127.0.0.1', port=self.port, server_hostname='localhost', ready_timeout=60, **options
         )
@@ -83,7 +86,9 @@ class MailServer:
             return '554 5.7.1 Looks like spam'
         self.envelopes.append(envelope)
         self.mails.append(email.message_from_bytes(envelope.content, policy=email.policy.default))
-        return '250 OK'
+        while not self.answers.is_set():
+            await asyncio.sleep(0.05)
+        return self.answer
 
     @property
     def messages(self):

@@ -5,6 +5,7 @@ import io
 import json
 import re
 import subprocess
+import time
 import unittest
 
 import certificates
@@ -262,6 +263,42 @@ class Destinations(Case):
         done = alert_test(hook.notify_table() + 'format = "teams"\n')
         self.assertEqual((done.returncode, done.stdout), (1, ''))
         self.assertIn('HTTP error 429', done.stderr)
+
+    def begin_slow_mails(self):
+        """Returns once the server has two mails, and has confirmed neither."""
+        mail, first, second = (self.enterContext(each) for each in (MailServer(), Sites('ams'), Sites('rot')))
+        watch = self.watch(mail.notify_table())
+        mail.answers.clear()
+        for sites, name in (first, 'ams'), (second, 'rot'):
+            sites.beat(online=False)
+            until(lambda name=name: self.mentions(mail, name), f'the mail about {name} arrives')
+        return mail, watch
+
+    def mentions(self, mail, name):
+        return sum(bool(re.search(rf'\b{name}\b', body)) for _, body in mail.messages)
+
+    @pytest.mark.full
+    def test_a_slow_mail_server_gets_each_mail_once(self):
+        mail, watch = self.begin_slow_mails()
+        time.sleep(25)  # longer than the timeout before the mail's content
+        mail.answers.set()
+        until(lambda: watch.log.read_text().count('sent to') >= 2, 'both are confirmed')
+        self.assertEqual([self.mentions(mail, name) for name in ('ams', 'rot')], [1, 1])
+        self.assertNotIn('cannot send', watch.log.read_text())
+
+    def test_an_unconfirmed_mail_delays_no_other_and_is_sent_again(self):
+        mail, watch = self.begin_slow_mails()
+        mail.answer = '451 4.3.0 Try again'
+        mail.answers.set()
+        until(lambda: 'Try again' in watch.log.read_text(), 'the refusal is noticed')
+        mail.answer = '250 OK'
+        until(lambda: min(self.mentions(mail, name) for name in ('ams', 'rot')) > 1, 'both are repeated')
+
+    def test_a_topic_of_settings_that_is_not_compacted_is_mended(self):
+        world.run('topic', 'create', 'edgelog.devices', '--partitions', 1, '--if-absent')
+        world.run('topic', 'set', 'edgelog.devices', 'cleanup.policy=delete', '--yes')
+        self.watch()
+        until(lambda: '"compact"' in world.run('topic', 'describe', 'edgelog.devices', '--json').stdout, 'it is compacted')
 
     def test_a_closed_mailbox_silences_no_other_and_is_shown(self):
         mail, sites = self.enterContext(MailServer()), self.enterContext(Sites('far'))

@@ -222,10 +222,10 @@ void Journal::add_counts(News& news, const Audience& audience, Cursor told) cons
   }
 }
 
-News Journal::news_for(const Audience& audience, Part part) const {
+News Journal::news_for(const Audience& audience, Part part, std::int64_t on_their_way) const {
   News news;
   Cursor told = cursor(cursor_name(audience));
-  told.sent = told.sent_of(part);
+  told.sent = std::max(told.sent_of(part), on_their_way);
   if (told.sent >= last_id_) return news;
   for (const auto& [key, notice] : notices_) {
     std::vector<Notice>* const list = list_in(news, notice, audience, told.sent);

@@ -87,7 +87,8 @@ class Journal {
 
   // A destination that is new hears of what is open, but of nothing that has ended before this call.
   void introduce(const Audience& audience);
-  News news_for(const Audience& audience, Part part = Part::all) const;
+  // The changes up to `on_their_way` count as sent.
+  News news_for(const Audience& audience, Part part = Part::all, std::int64_t on_their_way = 0) const;
   // All that is open, whether it has heard of it or not.
   std::vector<Notice> open_for(const Audience& audience, Part part = Part::all) const;
   // The last id that it was sent, or 0.
