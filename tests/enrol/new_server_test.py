@@ -49,8 +49,9 @@ class NewServer(Case):
         codes = {name: new.run('invite', name, '--code-only') for name in sites}
         former = (sites['asked'].data / 'enrolment/ca.pem').read_text()
         self.assert_refused(self.enrol(sites['asked'], codes['asked'], typed='\x04'), 'expected yes or no')
+        self.assert_refused(self.enrol(sites['asked'], codes['asked']), '--no-resend')
         self.assertEqual((sites['asked'].data / 'enrolment/ca.pem').read_text(), former)
-        for name, flags, typed in ('flag', ['--resend'], None), ('asked', [], 'what?\nyes\n'), ('script', [], None):
+        for name, flags, typed in ('flag', ['--resend'], None), ('asked', [], 'what?\nyes\n'), ('script', ['--no-resend'], None):
             done = self.enrol(sites[name], codes[name], *flags, typed=typed)
             self.assertEqual(done.returncode, 0, done.stderr)
             self.assertIn('still has 3 events', done.stdout)

@@ -50,7 +50,8 @@ Flags:
   --listen       also let MQTT devices connect, and print their login, as `edgelog-agent listen` does
   --managed      also take orders from the servers, as after `edgelog-agent manage on`
   --resend       at a new server: also send the events that this site has kept since it delivered them to its
-                 former one. Without it, a terminal asks, and a script does not send them
+                 former one. Without it or --no-resend, a terminal asks, and a script is refused
+  --no-resend    at a new server: give those events up for good
   --no-start     do not enable and restart the service edgelog-agent
 
 Exit codes: 0 enrolled and connected, 1 failed, 2 the code or a flag is refused.
@@ -64,7 +65,8 @@ struct EnrolPlan {
   SiteProxy proxy = {};
   bool proxy_is_configured = false;  // in the agent's file
   std::uint16_t only_port = 0;
-  bool managed = false, resends = false;
+  bool managed = false;
+  std::optional<bool> resends = {};
   std::optional<ListenPlan> listening = {};
 };
 
@@ -109,7 +111,9 @@ Result<EnrolPlan> read_enrol_plan(const config::Flags& flags, const std::vector<
   plan.starts_service =
       path == installed_config && given.text("data").empty() && given.text("no_start").empty() && can_control_service();
   plan.managed = given.text("managed") == "true";
-  plan.resends = given.text("resend") == "true";
+  const bool resends = given.text("resend") == "true", gives_up = given.text("no_resend") == "true";
+  if (resends && gives_up) return Error{Code::invalid, "--resend and --no-resend exclude each other"};
+  if (resends || gives_up) plan.resends = resends;
   TRY(choose_route(plan, given, configured_proxy));
   if (given.text("listen") != "true") return plan;
   if (path.empty()) return Error{Code::invalid, "--listen: expected --config FILE too, to which it adds an input"};
@@ -264,6 +268,7 @@ int run_enrol_command(int argc, const char* const* argv) {
                                           {"managed", "--managed", true},
                                           {"listen", "--listen", true},
                                           {"resend", "--resend", true},
+                                          {"no_resend", "--no-resend", true},
                                           {"no_start", "--no-start", true}},
                                          argc, argv, &words);
   if (!flags) return exit_code_of(flags.error());

@@ -47,9 +47,13 @@ DeliveredEvents count_delivered_events(const std::string& data) {
   return events;
 }
 
-// Released scripts enrol without an answer, and send nothing.
+// Either answer is final, so nothing is assumed.
 Result<bool> ask_to_resend() {
-  if (::isatty(STDIN_FILENO) == 0) return false;
+  if (::isatty(STDIN_FILENO) == 0)
+    return Error{
+        Code::invalid,
+        "there is no terminal to ask on. Add --resend to send them to this server, whose users can then read "
+        "them, or --no-resend to give them up for good. This site is not enrolled yet, and the same code still works"};
   for (std::string answer;;) {
     fmt::print(stderr, "Send them to this server, whose users can then read them? Type yes or no: ");
     if (!std::getline(std::cin, answer))
@@ -59,7 +63,7 @@ Result<bool> ask_to_resend() {
 }
 
 Status check_repeated_enrolment(const ServerChange& change, const enrol::Form& decision) {
-  if (!change.has_resend_flag || decision.text("resend") != "no") return Ok{};
+  if (change.resends != true || decision.text("resend") != "no") return Ok{};
   return Error{Code::invalid,
                "--resend: this site has enrolled at this server before, without its earlier events. They cannot "
                "follow newer ones, so run this again without --resend"};
@@ -79,7 +83,7 @@ Status decide_on_former_events(const ServerChange& change) {
                events.count == 1 ? "event" : "events");
     std::fflush(stdout);
   }
-  const Result<bool> answer = change.has_resend_flag || events.count == 0 ? change.has_resend_flag : ask_to_resend();
+  const Result<bool> answer = change.resends || events.count == 0 ? change.resends.value_or(false) : ask_to_resend();
   TRY(answer);
   const bool resends = *answer;
   enrol::Form decision{{"v", "1"}, {"ca", change.former_ca}, {"resend", resends ? "yes" : "no"}};
@@ -87,7 +91,7 @@ Status decide_on_former_events(const ServerChange& change) {
   TRY(io::replace_file(decision_path(change.data), decision.encode() + '\n'));
   if (events.count > 0)
     fmt::print("{}\n", resends ? "The agent sends them to this server."
-                               : "Without --resend, a new server does not get them, and counts them as lost.");
+                               : "This server does not get them, and counts them as lost.");
   return Ok{};
 }
 

@@ -2,6 +2,7 @@
 // What a site does with its copies of the events that it delivered before it enrolled at another server. That server
 // may belong to somebody else, so the person who enrols the site decides (docs/internals/formats.md, "The agent's
 // copies").
+#include <optional>
 #include <string>
 
 #include "common/base/result.h"
@@ -10,13 +11,14 @@
 namespace edgelog::agent {
 
 struct ServerChange {
-  std::string data;               // the agent's data folder
-  std::string former_ca, new_ca;  // fingerprints in hexadecimal; the former is empty if it is not known
-  bool has_resend_flag = false;
+  std::string data;                  // the agent's data folder
+  std::string former_ca, new_ca;     // fingerprints in hexadecimal; the former is empty if it is not known
+  std::optional<bool> resends = {};  // by --resend or --no-resend
 };
 
-// Says how many delivered events the site has, asks on a terminal whether to send them, and stores the answer. It does
-// nothing unless the CA changes. Call it before the new certificate is stored, since a running agent then connects.
+// Says how many delivered events the site has, asks whether to send them unless a flag says so, and stores the answer.
+// It does nothing unless the CA changes. Call it before the new certificate is stored, since a running agent then
+// connects.
 Status decide_on_former_events(const ServerChange& change);
 
 // The stored answer. It is empty if there is none.
