@@ -76,6 +76,7 @@ void SiteArchive::logged(std::string_view key, std::optional<std::string_view> v
   add_hash(known->pages, named->page);
   known->first_page_at = std::min(known->first_page_at, record->until);
   known->delivered.drained = false;  // It runs again.
+  known->delivered.backlog = 0;
   known->delivered.unreported = {};
   if (add_hash(known->boxes, record->page->box)) known->box_since = record->page->since;
 }
@@ -93,7 +94,8 @@ SiteArchive::Filing SiteArchive::file(const std::string& agent, const fleet::Rep
   // An agent reports no page until it knows the time, and may have gone offline before that.
   const bool is_known = known.knows_box(page->box) || known.knows_box(report.run);
   const fleet::PageRecord before = claim_before(page->box, known.delivered);
-  if (page->is_new_box && known.has_box && !is_known && !before.drained)
+  // Without a known backlog there is no loss. The time between the two boxes is on no page, and so is unknown.
+  if (page->is_new_box && known.has_box && !is_known && before.backlog > 0)
     filing.gap = fleet::encode(
         fleet::ReplacedBox{agent, std::max(before.until, known.box_since), std::min(now, page->since), before.backlog});
   return filing;

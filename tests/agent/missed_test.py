@@ -139,26 +139,15 @@ class Box(Case):
     def gap_reasons(self):
         return [json.loads(value)['reason'] for _, value, _ in self.site.read('edgelog.gaps')]
 
-    def test_a_new_box_that_stops_before_it_reports_neither_hides_a_gap_nor_makes_one(self):
+    def test_a_new_box_that_dies_empty_before_it_reports_makes_no_gap(self):
         site = self.begin('subscriber')
         self.stop_in_order()  # at once after its report
         self.run_new_box_briefly(Agent.kill)
-        site.start_agent()
-        self.assertEqual(self.gap_reasons(), [])
-        site.agent.kill()
-        self.run_new_box_briefly(Agent.stop)
-        site.start_agent()
-        self.assertEqual(self.gap_reasons(), ['replaced'])
-
-    def test_a_new_box_that_dies_before_it_reports_is_a_gap_once_it_is_replaced(self):
-        site = self.begin('subscriber')
-        self.stop_in_order()
-        self.run_new_box_briefly(Agent.kill)
         shutil.rmtree(site.data)
         site.start_agent()
-        self.assertEqual(self.gap_reasons(), ['replaced'])
+        self.assertEqual(self.gap_reasons(), [])
 
-    def test_a_replaced_box_whose_backlog_never_came_is_one_gap(self):
+    def test_a_box_that_died_with_nothing_known_to_wait_leaves_unknown_time(self):
         site = self.begin('socket', 'http')
         site.stack.gateways[0].stop()
         sent_ms = self.write_lines(30)
@@ -166,10 +155,8 @@ class Box(Case):
         shutil.rmtree(site.data)
         site.stack.gateways[0].start()
         site.start_agent()
-        self.await_period('lost', 'replaced', sent_ms)
-        site.agent.stop()
-        site.start_agent()
-        self.assertEqual([(row['reason'], row['records']) for row in site.rows('losses')], [('replaced', 1)])
+        until(lambda: [one for one in site.periods('unknown') if one['from_ms'] <= sent_ms < one['to_ms']], 'it is unknown')
+        self.assertEqual(site.rows('losses'), [])
         self.assertRegex(site.run('topic', 'describe', 'edgelog.gaps').stdout, r'(?i)unlimited|retention.ms +-1')
 
     def test_lines_that_wait_for_room_at_a_stop_are_a_gap(self):

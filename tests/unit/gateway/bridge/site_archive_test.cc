@@ -63,6 +63,7 @@ TEST_F(Archiving, ANewSiteThatLosesItsLinkBeforeItKnowsTheTimeHasReplacedNothing
   report("");
   EXPECT_TRUE(beat(false, 600'000, 30));
   EXPECT_FALSE(report("a").gap);
+  beat(false, 700'000, 31);
   run = "another";
   EXPECT_TRUE(report("b").gap);
 }
@@ -84,6 +85,7 @@ TEST_F(Archiving, ANewSiteThatAlsoRestartsBeforeItKnowsTheTimeHasReplacedNothing
     run += "+";
   }
   EXPECT_FALSE(report("a").gap);
+  beat(false, 700'000, 41);
   EXPECT_TRUE(report("b").gap);
 }
 
@@ -148,9 +150,9 @@ TEST_F(UnreportedBoxes, OneThatDiesIsAGapOnceAnotherReports) {
   EXPECT_THAT(report("c").gap.value(), testing::HasSubstr(R"("backlog":30,)"));
 }
 
-TEST_F(UnreportedBoxes, OneThatDiesEmptyIsAGapToo) {
+TEST_F(UnreportedBoxes, OneThatDiesEmptyIsNoGap) {
   die("b", 0);
-  EXPECT_TRUE(report("c").gap);
+  EXPECT_FALSE(report("c").gap);
 }
 
 TEST_F(UnreportedBoxes, OneThatReturnsAndDrainsIsNoGap) {
@@ -162,7 +164,7 @@ TEST_F(UnreportedBoxes, OneThatReturnsAndDrainsIsNoGap) {
 TEST_F(UnreportedBoxes, OneThatReportsAfterAllIsCountedOnlyByItsOwnClaim) {
   die("b", 30);
   EXPECT_FALSE(report("b").gap);
-  EXPECT_THAT(report("c").gap.value(), testing::Not(testing::HasSubstr("backlog")));
+  EXPECT_FALSE(report("c").gap);
 }
 
 TEST_F(UnreportedBoxes, TheBacklogsOfAllButTheReportingOneAddUp) {
@@ -172,15 +174,17 @@ TEST_F(UnreportedBoxes, TheBacklogsOfAllButTheReportingOneAddUp) {
   EXPECT_THAT(report("d").gap.value(), testing::HasSubstr(R"("backlog":34,)"));
 }
 
-TEST_F(Archiving, ACrashJustAfterAHeartbeatIsNoOrderlyStop) {
+TEST_F(Archiving, ABoxThatDiedWithNothingKnownToWaitIsNoLoss) {
   sending_box = "a";
   report("a");
-  beat(false, 500'001);
-  EXPECT_TRUE(report("b").gap);
+  beat(false, 600'000, 30);
+  report("a");  // It has come back, so that backlog is old news.
+  EXPECT_FALSE(report("b").gap);
 }
 
 TEST_F(Archiving, TwinsMakeOneGap) {
   report("a");
+  beat(false, 600'000, 30);
   EXPECT_TRUE(report("b").gap);
   for (const char* box : {"a", "b", "a"}) EXPECT_FALSE(report(box).gap);
 }
