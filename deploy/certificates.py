@@ -12,6 +12,7 @@ import subprocess
 from pathlib import Path
 
 CA_DAYS, DAYS = 7300, 3650  # a private CA: nobody but us asks for short ones, and an expired one locks all sites out
+CONSOLE_DAYS = 397  # Apple refuses more than 825 days even of a private CA, and public CAs keep to this.
 RENEW_SECONDS = 180 * 86400  # what expires sooner is made again
 
 
@@ -179,6 +180,19 @@ def make_server(folder: Path, hosts: list[str], days: int = DAYS) -> Path:
     if set(names) <= set(had) and _is_good(certificate):
         return certificate
     _issue(folder, 'server', hosts[0], usage='serverAuth', names=list(dict.fromkeys([*names, *had])), days=days)
+    return certificate
+
+
+def make_console(folder: Path) -> Path:
+    """A certificate for browsers, with the names of the server's. After a change of the CA it gets a new key too."""
+    certificate, names = folder / 'console.pem', _names_in(folder / 'server.pem')
+    verify = ['openssl', 'verify', '-no_check_time', '-no-CApath', '-CAfile', str(folder / 'ca.pem'), str(certificate)]
+    if subprocess.run(verify, capture_output=True, check=False).returncode:
+        _new_key(folder / 'console.key')
+    elif _is_good(certificate) and _names_in(certificate) == names:
+        return certificate
+    certificate.unlink(missing_ok=True)  # Firefox refuses a second certificate with the same serial number.
+    _issue(folder, 'console', 'edgelog console', usage='serverAuth', names=names, days=CONSOLE_DAYS)
     return certificate
 
 

@@ -30,6 +30,7 @@ sys.path.insert(1, str(Path(__file__).resolve().parents[1] / 'deploy'))  # certi
 import backups
 import bucket
 import certificates
+import console_certificate
 import default_lake
 import inherited
 import lake
@@ -38,6 +39,7 @@ import recovery
 import renewal
 import runit
 import server
+import source_topics
 import texts
 import workers
 from machine import Service, SetupError, say
@@ -180,6 +182,8 @@ def make_server(place: Place, names: list[str], remote: bucket.Remote) -> None:
     if server.has_our_logins():
         server.make_client(place)
         renewal.tell_broker(place)
+        source_topics.limit_lags()
+    console_certificate.start()
     say('Starting the gateway and the console')
     server.make_gateway(place, tiered=bool(remote))
     server.make_console(place)
@@ -281,13 +285,16 @@ def setup(args: argparse.Namespace) -> None:
 
 
 def main() -> int:
-    args = arguments()
+    args = None if sys.argv[1:] == [console_certificate.RENEW_FLAG] else arguments()
     os.umask(0o077)
     try:
         check_machine()
         with open('/run/edgelog-setup.lock', 'w') as lock:
             fcntl.flock(lock, fcntl.LOCK_EX)
-            setup(args)
+            if args:
+                setup(args)
+            else:
+                console_certificate.renew()
     except (SetupError, OSError, ValueError) as error:
         say(f'edgelog setup: {error}')
         return 1

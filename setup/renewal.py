@@ -168,6 +168,7 @@ def foreign_settings(place: Place) -> list[str]:
         'console/state.token',
         'console/events.token',
         'broker/server.key',
+        'console/console.key',
         'connect/catalog.key',
     )
     named = (ADMIN_PASSWORD, CLUSTER_SECRET, LAKE_TOKEN, CATALOG_TOKENS, *own_logins(place).values())

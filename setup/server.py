@@ -23,7 +23,6 @@ from machine import Service, SetupError, create, run, say
 from texts import ADMIN_PASSWORD, ADMINS, CLUSTER_SECRET, ETC, KAFKA_CA, Place
 
 CA = ETC / 'kafka-ca'  # signs the brokers' certificates; the sites have a CA of their own
-SOURCE_ROLE = ('--role', 'source', '--topics', '*')
 ENROL = Path('/var/lib/edgelog-enrol')
 MOSQUITTO = Path('/var/lib/edgelog-mosquitto')
 BROKER_DATA = Path('/var/lib/edgelog-broker')
@@ -195,14 +194,19 @@ def has_lost_kafka_ca() -> bool:
     return has_own_broker() and not BROKER.exists() and not (CA / 'ca.pem').exists() and any(BROKER_DATA.glob('*'))
 
 
+def hand_out_certificate(name: str, service: str) -> None:
+    """The service notices a renewed certificate by itself."""
+    for file in (f'{name}.key', f'{name}.pem'):
+        text, copy = (CA / file).read_text(), ETC / service / file
+        if not copy.exists() or copy.read_text() != text:
+            machine.replace(copy, text, copy.parent.stat().st_gid)
+
+
 def make_broker(place: Place, names: list[str], remote: bucket.Remote) -> None:
     certificates.require_ca_key(CA)
     create(KAFKA_CA, certificates.make_ca(CA).read_text(), mode=0o644)
     certificates.make_server(CA, ['localhost', '127.0.0.1', '::1', place.host, *names])
-    for name in ('server.key', 'server.pem'):  # the broker notices a renewed certificate by itself
-        text, copy = (CA / name).read_text(), ETC / 'broker' / name
-        if not copy.exists() or copy.read_text() != text:
-            machine.replace(copy, text, copy.parent.stat().st_gid)
+    hand_out_certificate('server', 'broker')
     for path in (ADMIN_PASSWORD, CLUSTER_SECRET):
         create_private(path, logins.new_secret())
     create(BROKER, texts.broker(place, every_address()), mode=0o644)
@@ -221,15 +225,6 @@ def make_client(place: Place) -> None:
     create(CLIENT, texts.client(place, logins.kafka_table(KAFKA_CA, 'admin', password)), 'edgelog-admin')
 
 
-def is_earlier_source(user: str) -> bool:
-    """Until 0.9, a source could not limit its topic's compaction lag. A login that the operator has narrowed stays so."""
-    rights = json.loads(run('edgelog', 'user', 'describe', user, '--json', '--timeout', '2m'))['rights']
-    on_all = {
-        right['operation']: right['allowed'] for right in rights if (right['resource'].lower(), right['name']) == ('topic', '*')
-    }
-    return all(on_all.get(operation) for operation in ('Read', 'Write', 'Create')) and 'AlterConfigs' not in on_all
-
-
 def is_earlier_watcher(user: str) -> bool:
     """Until 0.9, the watcher did not write the topic from which readers learn of replaced meters."""
     rights = json.loads(run('edgelog', 'user', 'describe', user, '--json', '--timeout', '2m'))['rights']
@@ -245,9 +240,6 @@ def make_login(place: Place, name: str) -> str:
         create_private(password, logins.new_secret())
         run('edgelog', *logins.add_user(user, logins.ROLES[name], password, brokers=','.join(place.brokers()), admin=CLIENT))
         create_private(done, table)
-    elif name == 'connect' and is_earlier_source(user):
-        run('edgelog', *logins.add_user(user, SOURCE_ROLE, password, brokers=','.join(place.brokers()), admin=CLIENT))
-        say('If edgelog-connect has sources, restart it, so that their topics forget deleted rows.')
     elif name == 'watch' and is_earlier_watcher(user):
         run('edgelog', *logins.add_user(user, ('--role', 'watch'), password, brokers=','.join(place.brokers()), admin=CLIENT))
     return table

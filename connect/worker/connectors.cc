@@ -67,8 +67,8 @@ Status follow_changes(KafkaSettings kafka, const SourceConfig& config, Report& r
   if (!writer) return std::move(writer).error();
   FirstCopy first_copy(kafka, config);
   first_copy.begin();
-  if (const auto status = prepare_source_topic(**writer, kafka, config); !status)
-    return Error{Code::io, status.error().what};
+  SourceTopic topic(**writer, kafka, config, report);
+  if (const auto status = topic.prepare(); !status) return Error{Code::io, status.error().what};
   // This reader never waits for new records, and its other requests queue behind a fetch.
   kafka.properties.emplace_back("fetch.wait.max.ms", "20");
   auto reader = KafkaReader::open_alone(kafka);
@@ -97,7 +97,8 @@ Status run_source(const KafkaSettings& kafka, const SourceConfig& config, Report
   if (!writer) return std::move(writer).error();
   FirstCopy first_copy(kafka, config);
   first_copy.begin();
-  TRY(prepare_source_topic(**writer, kafka, config));
+  SourceTopic topic(**writer, kafka, config, report);
+  TRY(topic.prepare());
   const auto table = make_table(config, report.retained_wal);
   const auto compare = [&](LogReader& reader) {
     Source source({config.name, config.topic, config.every}, reader, **writer, *table, report, io::boottime_now, stop);

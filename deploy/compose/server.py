@@ -90,6 +90,12 @@ def make_room_for_log() -> None:
             print(done.stdout, end='', flush=True)
 
 
+def renew_certificate_daily() -> None:
+    while True:
+        time.sleep(86_400)  # Setup has just run.
+        subprocess.run(['edgelog', 'setup', '--renew-console-certificate'], check=False)
+
+
 def back_up_nightly() -> None:
     while True:
         time.sleep(60)
@@ -108,7 +114,8 @@ def run_server(host: str) -> None:
         with runit.without_setup():
             for name in (*CORE, *(worker for worker in WORKERS if (ETC / f'{worker}.toml').exists())):
                 control('start', name)
-    threading.Thread(target=back_up_nightly, daemon=True).start()
+    for chore in (back_up_nightly, renew_certificate_daily):
+        threading.Thread(target=chore, daemon=True).start()
     while not try_setup(host):
         print(f'Setup runs again in {SETUP_RETRY_SECONDS} s.', file=sys.stderr, flush=True)
         time.sleep(SETUP_RETRY_SECONDS)

@@ -156,9 +156,8 @@ void Granting::sink() {
 }
 
 // It reads its topic to find where it stopped. librdkafka looks up a group even for a consumer that joins none.
-// It limits the compaction lag of a topic that somebody else has created.
 void Granting::source() {
-  allow({read, write, create, describe_configs, alter_configs}, Resource::topic, required("topics"));
+  allow({read, write, create, describe_configs}, Resource::topic, required("topics"));
   allow({write, create}, Resource::topic, {connect_dead_letters});
   allow({read}, Resource::group, given("groups", {"connect-*"}));
   allow({describe}, Resource::group, {"edgelog-connect"});

@@ -1,6 +1,7 @@
-"""Keys and certificates of deploy/certificates.py survive a power cut."""
+"""Keys and certificates of deploy/certificates.py survive a power cut, and the console's stays fit for phones."""
 
 import os
+import subprocess
 from unittest import mock
 
 import certificates
@@ -21,3 +22,29 @@ class PowerCut(harness.TestCase):
         names = 'ca.key', 'ca.pem', 'server.key', 'server.pem'
         self.assertEqual(synced, [str(path) for name in names for path in (folder / f'.{name}.new', folder)])
         self.assertEqual([(folder / name).stat().st_mode & 0o777 for name in ('ca.key', 'server.key')], [0o600, 0o640])
+
+
+class Console(harness.TestCase):
+    def test_it_meets_apples_rules_and_follows_its_age_the_names_and_the_ca(self):
+        certificates.make_ca(self.folder)
+        certificates.make_server(self.folder, ['log.example.org'])
+
+        def made():
+            return certificates.make_console(self.folder).read_text(), (self.folder / 'console.key').read_text()
+
+        def shown(*words):
+            command = ['openssl', 'x509', '-noout', '-in', self.folder / 'console.pem', *words]
+            return subprocess.run(command, capture_output=True, text=True, check=False).stdout
+
+        with mock.patch.object(certificates, 'CONSOLE_DAYS', 179):
+            expiring, key = made()
+        renewed = made()
+        self.assertEqual((renewed[0] == expiring, renewed[1], made()), (False, key, renewed))
+        self.assertIn('will expire', shown('-checkend', str(398 * 86_400)))
+        self.assertRegex(shown('-text'), '(?s)SHA256.*TLS Web Server Authentication.*DNS:log.example.org')
+        certificates.make_server(self.folder, ['192.0.2.7'])
+        self.assertEqual(made()[1], key)
+        self.assertIn('192.0.2.7', shown('-text'))
+        (self.folder / 'ca.pem').unlink()
+        certificates.make_ca(self.folder)
+        self.assertNotEqual(made()[1], key)

@@ -47,7 +47,7 @@ USES = {
     **{f'{ETC}/{name}': bearer('https://127.0.0.1:8181/v1/config') for name in ('console/lake.token', 'connect/catalog.tokens')},
     **{
         f'{ETC}/{name}.key': is_trusted(f'{ETC}/kafka-ca.pem')
-        for name in ('kafka-ca/ca', 'kafka-ca/server', 'broker/server', 'connect/catalog')
+        for name in ('kafka-ca/ca', 'kafka-ca/server', 'broker/server', 'kafka-ca/console', 'console/console', 'connect/catalog')
     },
     **dict.fromkeys((f'{ENROL}/service.pem', f'{MQTT}/server.key'), is_trusted(f'{MQTT}/ca.pem')),
     f'{ENROL}/ca.key': 'token=$( (echo edgelog server token; cat $SECRET) | sha256sum | cut -c-64); '
