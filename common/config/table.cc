@@ -4,6 +4,7 @@
 #include <toml++/toml.h>
 
 #include <algorithm>
+#include <array>
 #include <cerrno>
 #include <cstring>
 #include <filesystem>
@@ -13,6 +14,7 @@
 #include <set>
 #include <sstream>
 
+#include "common/config/key_depth.h"
 #include "common/config/nearest.h"
 #include "common/text/lines.h"
 
@@ -317,6 +319,8 @@ Result<Document> Document::from_text(std::string_view text, const std::string& n
   if (text.size() > file_bytes_max) return Error{Code::invalid, fmt::format("{}: expected at most 16 MiB", name)};
   auto clean = text::read_whole(text::with_missing_mark(text), name);
   if (!clean) return std::move(clean).error();
+  if (const auto line = line_of_too_deep_key(*clean))
+    return Error{Code::invalid, fmt::format("{}:{}: expected a key of at most {} parts", name, *line, key_parts_max)};
   auto state = std::make_shared<DocumentState>();
   state->name = name;
   try {
@@ -332,7 +336,11 @@ Result<Document> Document::from_file(const std::string& path) {
   std::ifstream file(path, std::ios::binary);
   const auto fail = [&] { return Error{Code::io, fmt::format("read {}: {}", path, std::strerror(errno))}; };
   if (!file) return fail();
-  std::string text(std::istreambuf_iterator<char>(file), {});
+  std::string text;
+  for (std::array<char, 65'536> block{}; file && text.size() <= file_bytes_max;) {
+    file.read(block.data(), block.size());
+    text.append(block.data(), static_cast<std::size_t>(file.gcount()));
+  }
   if (file.bad()) return fail();
   return from_text(text, path);
 }

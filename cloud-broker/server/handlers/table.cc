@@ -11,12 +11,39 @@ namespace edgelog::broker {
 
 namespace {
 
+// Ten times as many as a cluster has topics. The answer takes some hundred bytes of memory for each name.
+constexpr std::size_t request_names_max = 100'000;
+
+template <class Item>
+std::size_t length_of(const std::vector<Item>& list) {
+  return list.size();
+}
+
+template <class Item>
+std::size_t length_of(const std::optional<std::vector<Item>>& list) {
+  return list ? list->size() : 0;
+}
+
+template <class Request>
+std::size_t names_in(const Request& request) {
+  std::size_t names = 0;
+  if constexpr (requires { length_of(request.topics); }) names += length_of(request.topics);
+  if constexpr (requires { length_of(request.topic_names); }) names += length_of(request.topic_names);
+  if constexpr (requires { length_of(request.resources); }) names += length_of(request.resources);
+  if constexpr (requires { length_of(request.groups); }) names += length_of(request.groups);
+  if constexpr (requires { length_of(request.groups_names); }) names += length_of(request.groups_names);
+  if constexpr (requires { length_of(request.group_ids); }) names += length_of(request.group_ids);
+  if constexpr (requires { length_of(request.coordinator_keys); }) names += length_of(request.coordinator_keys);
+  if constexpr (requires { length_of(request.transactional_ids); }) names += length_of(request.transactional_ids);
+  return names;
+}
+
 // Kafka closes the connection of a request that it cannot parse; so do we. This is the only way to a handler, and it
 // leads through the API's rule (access/README.md, A5).
 template <class Request, void (*handle)(World&, const Context&, const Request&)>
 void decode_and_handle(World& world, Context& context, Bytes body) {
   Request request;
-  if (!wire::decode_request(body, context.version, request)) {
+  if (!wire::decode_request(body, context.version, request) || names_in(request) > request_names_max) {
     world.metrics.malformed.add();
     return world.replies.close(context);
   }
