@@ -267,7 +267,7 @@ class Destinations(Case):
     def begin_slow_mails(self):
         """Returns once the server has two mails, and has confirmed neither."""
         mail, first, second = (self.enterContext(each) for each in (MailServer(), Sites('ams'), Sites('rot')))
-        watch = self.watch(mail.notify_table())
+        watch = self.watch(mail.notify_table(), name=f'watch-{mail.port}')  # with a log of its own
         mail.answers.clear()
         for sites, name in (first, 'ams'), (second, 'rot'):
             sites.beat(online=False)
