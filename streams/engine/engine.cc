@@ -17,6 +17,11 @@ Millis first_window_from(const Windows& windows, Millis start) {
   return start == no_time ? no_time : windows.first_containing(start);
 }
 
+// An open window that has early results also runs without rows, which may have been taken back.
+Millis next_open_to_run(WindowStore& store, Millis from) {
+  return std::min(store.next_to_run(from), store.written().next_from(from));
+}
+
 }  // namespace
 
 Millis oldest_open(const std::vector<Checkpoint>& checkpoints, const Windows& windows) {
@@ -265,7 +270,7 @@ Result<bool> Engine::close_next() {
   TRY(skip_deleted_windows(first_unfinished));
   if (query_.empty && open_ == no_time)
     store_.run_empty_from(std::min(store_.next_with_rows(no_time), windows_.first_containing(event_time())));
-  const Millis next = store_.next_to_run(std::max(open_, partial_));  // S16
+  const Millis next = next_open_to_run(store_, std::max(open_, partial_));  // S16
   if (next >= first_unfinished) {
     if (open_ != no_time || query_.empty) TRY(open_from(first_unfinished));
     done_ = std::max(done_, first_unfinished);
@@ -322,7 +327,7 @@ Result<bool> Engine::preview_next() {
     previewed_until_ = newest;
     next_preview_ = no_time;
   }
-  const Millis window = store_.next_to_run(std::max({next_preview_, open_, partial_}));
+  const Millis window = next_open_to_run(store_, std::max({next_preview_, open_, partial_}));
   next_preview_ = window > previewed_until_ ? end_of_time : windows_.next(window);
   if (window > previewed_until_) return false;
   Millis known_until = no_time;

@@ -55,8 +55,8 @@ void Corrector::stamp(std::size_t input, Checkpoint& checkpoint) const {
 void Corrector::report_lost(const Ranges& lost, std::string_view why) {
   if (lost.empty()) return;
   const Range all{lost.all().front().from, lost.all().back().to};
-  const std::string reason =
-      fmt::format("the windows from {} to {} may be out of date: {}", show_time(all.from), show_time(all.to), why);
+  const std::string reason = fmt::format("the windows from {} to {} may lack late records or other changes: {}",
+                                         show_time(all.from), show_time(all.to), why);
   LOG(warning, "{}: {}", task_.name(), reason);
   Outbox& outbox = evaluator_.outbox();
   outbox.dead_letters.push_back(

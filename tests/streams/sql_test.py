@@ -432,7 +432,8 @@ class Dates(Queries):
 
     def dated(self, cells, sql, settings='', code=0):
         (self.folder / 'r.csv').write_text('id;day\n' + ''.join(f'{n};{cell}\n' for n, cell in enumerate(cells)))
-        return [row['r'] for row in self.query(sql, [record()], '', f'tables.r = {{ file = "r.csv"{settings} }}', code=code)]
+        more = f'strict = false\ntables.r = {{ file = "r.csv"{settings} }}'  # meaning_test.py has the strict rules.
+        return [row['r'] for row in self.query(sql, [record()], '', more, code=code)]
 
     def test_dates_in_a_table_compare_in_the_order_of_time(self):
         sql = "SELECT day AS r FROM t, r WHERE day < '2026-01-01'"
