@@ -1794,7 +1794,6 @@ components:
         type: {type: string}
         assignor: {type: string}
         trend: {type: string}
-        fault: {type: string, description: 'Why its consumers do not pass data on, if they do not.'}
         members: {type: [integer, 'null'], format: int64}
         lag: {type: [integer, 'null'], format: int64}
         lag_ms: {type: [integer, 'null'], format: int64}

@@ -5,11 +5,14 @@ import { stateMark } from './sources.js';
 import { faultsOfFlow } from './topics.js';
 import { commands, count, duration, h, heading, label, link, links, plural, section, status, table, word } from './ui.js';
 
-// A service whose group the log has dropped is known only to the flow.
-export const load = async (route, api) => ({
-  ...(await loader('-time_lag')(route, api)),
-  flow: !route.name && (await api('flow')),
-});
+// The flow says which groups have a fault. It also knows the services whose groups the log has dropped.
+export async function load(route, api) {
+  const data = await loader('-time_lag')(route, api),
+    flow = await api('flow');
+  for (const g of data.groups ?? [data])
+    g.fault = flow.parts.find((part) => part.group === g.name && part.state === 'fault')?.reason;
+  return { ...data, flow };
+}
 
 const behindMs = 300_000; // as for the filter "Problems" and the alert
 const trends = { growing: ['warning', 'Lag growing'], shrinking: ['ok', 'Catching up'], steady: ['ok', 'Stable'] };

@@ -5,7 +5,6 @@
 #include "common/text/base64.h"
 #include "common/text/utf8.h"
 #include "ops/model/alerts.h"
-#include "ops/model/flow_steps.h"
 #include "ops/model/format.h"
 #include "ops/model/upgrades.h"
 
@@ -224,7 +223,6 @@ void describe(Document& out, const Group& group) {
   out.put("lag_ms", group.lag_ms);
   out.put("expired", group.expired);
   out.put("trend", group.trend);
-  out.put("fault", fault_of_group(group));
   out.put_texts("topics", group.topics);
 }
 

@@ -5,7 +5,6 @@
 #include <cctype>
 
 #include "ops/model/alerts.h"
-#include "ops/model/flow_steps.h"
 #include "ops/model/search_text.h"
 #include "ops/model/upgrades.h"
 
@@ -155,8 +154,7 @@ Result<Listing> list(const std::vector<Group>& rows, const ListQuery& query) {
   const Figures<Group> filters{
       {"consumers", [](const Group& g) { return !g.internal(); }},
       {"all", every_row},
-      {"attention",
-       [](const Group& g) { return g.lag_ms > lagging_after_ms || g.expired > 0 || !fault_of_group(g).empty(); }},
+      {"attention", [](const Group& g) { return g.lag_ms > lagging_after_ms || g.expired > 0; }},
       {"empty", [](const Group& g) { return g.state == "empty"; }},
   };
   const Figures<Group> figures{

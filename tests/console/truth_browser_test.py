@@ -294,7 +294,10 @@ def test_a_muted_device_in_alarm_with_long_names_fits_a_phone(page):
 
 
 def test_a_dead_service_is_a_fault_on_every_page_that_could_show_it(page):
-    world.commit('billing', 'late', [0])
+    world.topic('readings', [event('nyc/meter', now_ms() - MINUTE, n=1)] * 4)
+    world.commit('billing', 'readings', [0])
+    world.run('group', 'set', 'billing', '--writes', 'doors')
     for view in ('', 'alerts'):
-        page.open(view, r'The service billing is not running\s+no consumer is running; 400 events unread')
-    page.open('groups?show=attention', r'1 fault in the flow[\s\S]*billing\s+No consumers')
+        page.open(view, r'The service billing is not running\s+no consumer is running; 4 events unread')
+    page.open('groups', '1 fault in the flow')
+    assert page.each('tr[data-key=billing] .critical', 'one.textContent') == ['No consumers']
