@@ -147,6 +147,7 @@ TEST_F(FlowTest, AHundredTopicsOfOneLakeAreOnePartButOneWithAFaultStandsAlone) {
 TEST_F(FlowTest, BeyondTheLimitAFaultIsStillShown) {
   for (int i = 1000; i < 2000; ++i)
     snapshot.groups.push_back({.name = "tool-" + std::to_string(i), .state = "empty", .topics = {"climate"}});
+  snapshot.groups.back().state = "stable";
   snapshot.groups.back().expired = 5;
   EXPECT_THAT(parts("fault"), ElementsAre("2 service tool-1999"));
   EXPECT_EQ(flow_of(snapshot).omitted, 505);
