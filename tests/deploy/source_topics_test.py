@@ -32,5 +32,5 @@ class SourceTopics(harness.TestCase):
         self.assertEqual(status().count('edgelog topic set'), 1)
         server.run(setup)
         for topic, lag in ('earlier', 259_200_000), ('new', 259_200_000), ('chosen', 1000):
-            self.assertRegex(server.run(f'edgelog topic describe {topic}'), f'{LAG} +{lag} ')
+            self.assertRegex(server.run(f'edgelog topic describe {topic}'), rf'{LAG}\s+{lag}\s')
         harness.until(lambda: 'edgelog topic set' not in status(), status)
