@@ -468,10 +468,24 @@ void read_settings(const Table& root, Mapping& mapping) {
   mapping.device_classes = root.boolean("device_classes", mapping.device_classes);
   for (const char* key : {"successor", "missed_alarms"}) root.ignore(key);  // Copies of former mappings have them.
   for (const std::string& secret : root.texts("secrets", {})) {
-    if (secret.find_first_not_of("*#:") == std::string::npos) root.refuse("secrets", "names, not wildcards alone");
+    if (secret.find_first_not_of("*#:/") == std::string::npos) root.refuse("secrets", "names, not wildcards alone");
     mapping.secrets.push_back(secret);
   }
-  if (root.boolean("hide_secrets", false)) add_common_secrets(mapping.secrets);
+}
+
+// The `hide_secrets` of a shipped mapping yields to the fields that an extension names, but still holds for topics.
+// Entities are not read by rules, so none of them can be asked for.
+void add_hidden_secrets(const Table& root, const std::optional<Table>& base, Mapping& mapping) {
+  const bool by_file = root.boolean("hide_secrets", false);
+  if (!by_file && !(base && base->boolean("hide_secrets", false))) return;
+  std::vector<std::string> common;
+  add_common_secrets(common);
+  for (const std::string& secret : common) {
+    if (by_file || mapping.entities.used() || !any_is_secret(std::vector{secret}, mapping.asked_secrets))
+      mapping.secrets.push_back(secret);
+    else if (!secret.ends_with(':'))
+      mapping.secrets.push_back(secret + '/');
+  }
 }
 
 // The lines of a table that is there already go before its present ones.
@@ -546,6 +560,7 @@ Result<Mapping> read_mapping(const config::Document& document, const FindShipped
   mapping.positions = named_positions(mapping);
   check_whole(root, mapping);
   find_asked_secrets(mapping);
+  add_hidden_secrets(root, base, mapping);
   TRY(document.finish());
   return mapping;
 }

@@ -90,8 +90,14 @@ bool any_is_secret(const std::vector<std::string>& secrets, const std::vector<st
 }
 
 bool names_a_secret(const std::vector<std::string>& secrets, std::string_view topic) {
-  while (!secrets.empty() && !topic.empty())
-    if (fits_any(secrets, text::take_until(topic, '/'))) return true;
+  while (!secrets.empty() && !topic.empty()) {
+    const std::string_view level = text::take_until(topic, '/');
+    // A pattern that ends with a slash names only levels.
+    const auto fits = [&](std::string_view one) {
+      return fits_pattern(one.ends_with('/') ? one.substr(0, one.size() - 1) : one, level);
+    };
+    if (std::ranges::any_of(secrets, fits)) return true;
+  }
   return false;
 }
 

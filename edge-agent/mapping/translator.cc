@@ -13,6 +13,7 @@
 #include "edge-agent/mapping/payload_charset.h"
 #include "edge-agent/mapping/payload_forms.h"
 #include "edge-agent/mapping/payload_xml.h"
+#include "edge-agent/mapping/sparkplug_secrets.h"
 #include "edge-agent/mapping/standing_alarms.h"
 
 namespace edgelog::agent {
@@ -269,6 +270,7 @@ std::string Translator::charset_advice() const {
 std::string_view Translator::decode(const TopicRule*& rule, const Payload& payload) {
   if (rule->sparkplug) {
     if (const auto reason = sparkplug_.decode(topic_, payload.bytes, decoded_); !reason.empty()) return reason;
+    remove_secret_metrics(*mapping_, decoded_);
   } else if (rule->binary) {
     decoded_ = binary_as_json(payload.bytes);
   } else if (!rule->columns.empty()) {

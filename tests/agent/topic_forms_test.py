@@ -210,3 +210,54 @@ class Readings(Trying):
         self.assertRegex(self.told, 'metrics are unknown.*Rebirth`: plant/line\n')
         self.assertIn('plant/line/metric/t', self.values('sparkplug', [data, birth, data]))
         self.assertNotIn('unknown', self.told)
+
+
+def protobuf(number, *parts):
+    value = b''.join(part.encode() if isinstance(part, str) else part for part in parts)
+    assert len(value) < 128
+    return bytes([number << 3 | 2] if number < 16 else [number << 3 | 2, 1]) + bytes([len(value)]) + value
+
+
+def text_metric(name, value):
+    return protobuf(2, protobuf(1, name), b'\x20\x0c', protobuf(15, value))
+
+
+class Secrets(Trying):
+    def own(self, text):
+        return write_text(self.folder / 'own.toml', f'mapping = 1\nname = "own"\n{text}')
+
+    def test_sparkplug_leaves_out_secret_metrics_by_name_and_by_alias(self):
+        lock = protobuf(2, protobuf(1, 'lock'), protobuf(18, text_metric('state', 'shut'), text_metric('PinCode', '774411')))
+        users = protobuf(17, protobuf(2, 'password'), b'\x18\x0c', protobuf(4, protobuf(1, protobuf(6, '774411'))))
+        birth = (
+            protobuf(2, protobuf(1, 'Config/WiFi Password'), b'\x10\x01\x20\x0c', protobuf(15, '774411'))
+            + text_metric('Password safe/door', 'open')
+            + lock
+            + protobuf(2, protobuf(1, 'users'), users)
+            + text_metric('Keypad/user_code', '774411')
+        )
+        messages = ('spBv1.0/g/NBIRTH/n', birth), ('spBv1.0/g/NDATA/n', protobuf(2, b'\x10\x01', protobuf(15, '774411')))
+        events = self.events('sparkplug', messages)
+        self.assertEqual(
+            [one['key'].removeprefix('SITE/g/n') for one in events],
+            ['', '/metric/Password safe/door', '/metric/lock', '/metric/users', ''],
+        )
+        self.assertIn('shut', str(events))
+        self.assertNotIn('774411', str(events))
+
+        asks = self.own(
+            'extends = "sparkplug"\nsecrets = ["lock"]\n[[topic]]\npattern = "spBv1.0/{group}/{type}/{node}"\n'
+            '[[topic.event]]\nwhen = { name = ["Keypad/user_code"] }\nstream = "s"\nvalue.code = { field = "value" }\n'
+        )
+        events = self.events(asks, messages)
+        self.assertEqual([one['value'] for one in events if '774411' in str(one)], [{'code': '774411'}])
+        self.assertNotIn('shut', str(events))
+
+    def test_an_extension_gets_the_secret_that_it_names_and_no_other(self):
+        line = '[values.device]\ncode = { field = "action_code", kind = "string" }\n'
+        sent = '{"action":"disarm","action_code":"1234","last_action_code":"774411","pin_code":"774411"}'
+        messages = ('zigbee2mqtt/keypad', sent), ('zigbee2mqtt/keypad/last_action_code', '774411')
+        events = self.events(self.own('extends = "zigbee2mqtt"\n' + line), messages)
+        self.assertEqual([one['value']['code'] for one in events if 'code' in one.get('value', {})], ['1234'])
+        self.assertNotIn('774411', str(events))
+        self.assertNotIn('1234', str(self.events(self.own('extends = "zigbee2mqtt"\nhide_secrets = true\n' + line), messages)))
