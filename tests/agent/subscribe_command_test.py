@@ -148,6 +148,13 @@ class Subscribing(harness.TestCase):
         self.retain('east/top/bed/bath/bridge/tele/LWT')
         self.assertRegex(self.subscribe(1), r'misses .* east/top/bed/bath/bridge/tele.*\n.*\n  filters = .*"(\+/){7}tele/\+"')
 
+    def test_it_reads_and_names_tasmotas_that_would_share_a_key(self):
+        for topic in 'flat1/tele/plug/LWT', 'flat2/tele/plug/LWT', 'flat2/tele/lamp/LWT':
+            self.retain(topic)
+        shown = self.subscribe(1, adds=True)
+        self.assertEqual(re.findall('SITE/.*', shown), ['SITE/plug: flat1/tele/plug, flat2/tele/plug'])
+        self.assertEqual([one['base_topic'] for one in self.inputs()], ['flat1', 'flat2'])
+
     def test_it_adds_as_many_inputs_as_a_site_may_have_and_names_the_rest(self):
         for flat in range(10, 43):
             self.retain(f'flat{flat}/tele/plug/LWT')

@@ -137,6 +137,19 @@ std::string missed_senders(const std::string& first, std::size_t count) {
                      count > 1 ? fmt::format(" (and {} more)", count - 1) : "");
 }
 
+// The levels around a Tasmota's Topic are not in its key, so one device would end the alarms of another.
+std::string namesakes_warning(const std::set<TasmotaDevice>& devices) {
+  std::map<std::string, std::vector<std::string>> by_key;
+  for (const TasmotaDevice& device : devices) by_key[device.key()].push_back(text::printable(device.name()));
+  std::string lines;
+  for (const auto& [key, names] : by_key)
+    if (names.size() > 1) lines += fmt::format("  SITE/{}: {}\n", text::printable(key), fmt::join(names, ", "));
+  if (lines.empty()) return lines;
+  return "These Tasmota devices share a key, so their readings and alarms would mix:\n" + lines +
+         "  Give each its own Topic. Clear the retained LWT of a topic that is no longer used, with mosquitto_pub -r "
+         "-n.\n";
+}
+
 class SubscribePlanner {
  public:
   SubscribePlanner(const config::Table& root, const io::MqttOptions& server, const std::string& password_file)
@@ -155,6 +168,7 @@ class SubscribePlanner {
     for (const SeenSender& sender : senders_) TRY(plan_sender(sender));
     check_statestreams(seen);
     plan_tasmotas(survey.tasmotas);
+    plan_.missed += namesakes_warning(survey.tasmotas);
     if (survey.is_cut_off)
       plan_.missed += fmt::format("The agent may miss senders beyond the first {} of a kind.\n", seen_of_a_kind_max);
     const auto lacks_input = [](const config::Table& command) { return !command.has("input"); };

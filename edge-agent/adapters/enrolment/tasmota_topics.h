@@ -15,6 +15,7 @@ class TasmotaDevice {
   std::string base_topic() const;  // of an input for it; empty: the mapping's
   std::string readings_topic() const { return topic("tele", name_) + "/SENSOR"; }
   std::string name() const { return topic("tele", name_); }  // for messages
+  const std::string& key() const { return name_; }           // behind the site
   // `filters`, and those that they lack for this device and its neighbours.
   std::vector<std::string> completed(std::vector<std::string> filters) const;
 
