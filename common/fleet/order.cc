@@ -35,10 +35,12 @@ std::optional<json::Object> document_of_kind(std::string_view kind, std::string_
 
 std::string Bundle::digest() const { return short_hash(bundle_json(*this)); }
 
+// `plain_names` tells an agent that its signer meant the current mappings by their plain names, as 0.9 did not.
 std::string encode(const Order& order) {
-  return fmt::format(R"({{"v":1,"kind":"order","agent":{},"serial":{},"author":{},"trial_ms":{},"bundle":{}{}}})",
-                     json::quoted(order.agent), order.serial, json::quoted(order.author), to_millis(order.trial),
-                     bundle_json(order.bundle), loss_member(order.allow_loss));
+  return fmt::format(
+      R"({{"v":1,"kind":"order","agent":{},"serial":{},"author":{},"trial_ms":{},"plain_names":true,"bundle":{}{}}})",
+      json::quoted(order.agent), order.serial, json::quoted(order.author), to_millis(order.trial),
+      bundle_json(order.bundle), loss_member(order.allow_loss));
 }
 
 std::optional<Order> decode_order(std::string_view json) {

@@ -71,6 +71,16 @@ Status ChangedKeys::start(const std::string& data, const std::vector<InputConfig
   return Ok{};
 }
 
+void ChangedKeys::add_old_bundle(const fleet::Bundle& bundle, const std::vector<InputConfig>& inputs) {
+  const auto wishes = fleet::read_bundle(bundle, bundle.name);
+  if (!wishes) return;
+  for (const fleet::BundleInput& wish : wishes->inputs) {
+    const auto input = std::ranges::find(inputs, wish.name, &InputConfig::name);
+    if (!wish.mapping || input == inputs.end() || input->mapping.retired.text.empty()) continue;
+    if (settings_.insert(input->mapping.retired.text).second) save();
+  }
+}
+
 void ChangedKeys::update(const std::vector<InputConfig>& inputs) {
   if (settings_.empty()) return;
   const std::set<std::string> present = retired_settings_of(inputs);

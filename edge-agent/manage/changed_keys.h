@@ -8,6 +8,7 @@
 #include <string>
 #include <vector>
 
+#include "common/fleet/bundle.h"
 #include "edge-agent/adapters/agent_config.h"
 #include "edge-agent/upgrade/protocol.h"
 
@@ -17,6 +18,8 @@ class ChangedKeys {
  public:
   // Before the log is opened. Code::invalid: this version is on trial and must end; the report then has the reason.
   Status start(const std::string& data, const std::vector<InputConfig>& inputs, const upgrade::Launch& launch);
+  // For a bundle that 0.9 or older has signed. A replacement box gets one although its log is new.
+  void add_old_bundle(const fleet::Bundle& bundle, const std::vector<InputConfig>& inputs);
   // Forgets the settings that an order has changed.
   void update(const std::vector<InputConfig>& inputs);
   const std::string& problem() const { return problem_; }  // empty: there is none

@@ -60,6 +60,9 @@ Result<Plan> Liaison::first_plan() {
 }
 
 void Liaison::follow_inputs(const std::vector<InputConfig>& inputs) {
+  if (const fleet::Order* order = orders_ ? orders_->good() : nullptr;
+      order != nullptr && std::exchange(checked_serial_, order->serial) != order->serial && orders_->runs_old_order())
+    changed_keys_.add_old_bundle(order->bundle, inputs);
   changed_keys_.update(inputs);
   mappings_.clear();
   for (const InputConfig& input : inputs) mappings_[input.name] = reported_mapping(input);

@@ -43,6 +43,7 @@ class Liaison {
   std::optional<enrol::Key> authority_;
   bool was_connected_ = false;
   ChangedKeys changed_keys_;
+  std::int64_t checked_serial_ = 0;              // of the order whose names it has seen
   std::map<std::string, std::string> mappings_;  // by input, for the report
   std::optional<Ports> ports_;
   std::optional<Reporter> reporter_;

@@ -7,6 +7,7 @@
 
 #include "common/enrol/signed.h"
 #include "common/io/files.h"
+#include "common/json/object.h"
 #include "edge-agent/manage/replay.h"
 #include "edge-agent/manage/shown_settings.h"
 
@@ -63,6 +64,12 @@ void Orders::start(Ports ports) {
   ports_.emplace(ports);
   if (book_.is_open()) begin();
   report();
+}
+
+bool Orders::runs_old_order() const {
+  if (good() == nullptr) return false;
+  const auto fields = json::Object::parse(enrol::unverified_document(book_.good()->signed_text));
+  return fields && !fields->is_true("plain_names");
 }
 
 void Orders::trust(enrol::Key authority) {

@@ -50,6 +50,8 @@ class Orders {
   const std::string& ignored() const { return ignored_; }  // why the last thing that came was no order
   // The bundle that runs; null: the site's own file.
   const fleet::Order* good() const { return book_.good() && problem_.empty() ? &book_.good()->order : nullptr; }
+  // Whether that was signed by 0.9 or older, which meant other mappings by some names.
+  bool runs_old_order() const;
 
  private:
   struct Trial {

@@ -275,6 +275,26 @@ class Transport(ManagedWorld):
         )
         subprocess.run([sys.executable, '-c', script, self.log.brokers], input=text, text=True, check=True)
 
+    def test_a_new_machine_reports_a_retired_name_in_an_order_of_0_9(self):
+        site = self.site('a1', self.subscriber(mapping_name='shelly-2')).start()
+        bundle = '[[input]]\nname = "site"\nmapping = "shelly"\n'
+        order = {
+            'v': 1,
+            'kind': 'order',
+            'agent': 'a1',
+            'serial': 1,
+            'trial_ms': 1000,
+            'bundle': {'name': 'x', 'settings': bundle},
+        }
+        self.put_order(self.call('edgelog-enrol', 'sign', *self.signing(), stdin=json.dumps(order) + '\n').stdout.strip())
+        self.until(lambda: 'gives other keys' in str(site.report().get('problems')), 'the site reports the name')
+
+        for name in 'shelly-2', 'shelly':
+            self.write_fleet([site], bundle.replace('shelly', name))
+            self.apply(0, '--allow-idle')
+        site.process.stop()
+        self.until(site.start().ready, 'the same name in a new order is no fault')
+
     def test_orders_that_are_not_the_operators_newest_change_nothing(self):
         def document(agent='a1', serial=None, kind='order'):
             return json.dumps(

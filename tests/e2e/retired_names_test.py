@@ -50,6 +50,7 @@ class RetiredNames(UpgradeWorld):
         order = dict(self.records('edgelog.sites'))['order/bundle'].partition('\n')[2]
         order = json.loads(order.replace('shelly-2', 'shelly'))
         order['serial'] += 1
+        del order['plain_names']
         self.write_site_record('order/bundle', self.signed_by_server(order))
         self.until(lambda: self.in_bundle.report()['running']['serial'] == order['serial'], 'it runs the old name')
 
