@@ -1,14 +1,33 @@
 #include "common/csv/table_file.h"
 
 #include <fmt/format.h>
+#include <utf8proc.h>
 
 #include <algorithm>
+#include <cstdlib>
+#include <memory>
 
 #include "common/csv/advice.h"
 #include "common/csv/blank_tail.h"
 #include "common/text/utf8.h"
 
 namespace edgelog::csv {
+namespace {
+
+// macOS may write an accent, a kana's voicing or a Hangul vowel as a character of its own. Such a key would look like a
+// device's, and not equal it. Other lines stay as they are, since NFC also replaces some characters of Japanese names.
+void compose_accents(text::Line& line, std::string& storage) {
+  constexpr std::string_view marks[] = {"\xcc", "\xe3\x82\x99", "\xe3\x82\x9a", "\xe1\x85"};
+  const auto is_there = [&](std::string_view mark) { return line.text.find(mark) != std::string_view::npos; };
+  if (!line.fault.empty() || std::ranges::none_of(marks, is_there)) return;
+  utf8proc_uint8_t* normal = nullptr;
+  const auto size = utf8proc_map(reinterpret_cast<const utf8proc_uint8_t*>(line.text.data()), std::ssize(line.text),
+                                 &normal, UTF8PROC_COMPOSE);
+  const std::unique_ptr<utf8proc_uint8_t, void (*)(void*)> owner(normal, std::free);
+  if (size >= 0) line.text = storage.assign(reinterpret_cast<const char*>(normal), static_cast<std::size_t>(size));
+}
+
+}  // namespace
 
 TableFile::TableFile(Source source, LineReader reader) : source_(std::move(source)), reader_(std::move(reader)) {}
 
@@ -37,6 +56,7 @@ Status TableFile::find_table(const Finder& finder) {
     const auto got = reader_.next(row_->line);
     if (!got) return got.error();
     if (!*got) break;
+    compose_accents(row_->line, row_->sampled.text);
     const text::Line& line = row_->line;
     sample_.push_back({std::string(line.text), line.fault, line.number, line.column});
     lines.emplace_back(line.text);
@@ -71,6 +91,7 @@ Result<bool> TableFile::next_line(std::string_view& line) {
   } else {
     const auto got = reader_.next(read);
     if (!got || !*got) return got;
+    compose_accents(read, row_->sampled.text);
   }
   line_ = read.number;
   line = read.text;

@@ -248,6 +248,7 @@ class Try(unittest.TestCase):
         for content, more in [
             ('key,name,area,code\na,"Küche, EG",21.5,007'.encode(), ''),
             (german.encode('utf-8-sig'), ''),
+            (german.replace('ü', 'u\u0308').encode(), ''),
             (('sep=;\r\n' + german).encode(), ''),
             (german.replace(';', '\t').encode('utf-16'), ''),
             (('Rooms\r\n\r\n' + german).encode(), ''),
