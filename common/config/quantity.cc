@@ -135,7 +135,7 @@ Result<std::string> read_secret(const std::string& path) {
   if (file.bad()) return Error{Code::io, fmt::format("read {}: {}", path, std::strerror(errno))};
   bytes.resize(static_cast<std::size_t>(file.gcount()));
   text::Lines lines(secret_file_bytes_max);
-  lines.feed(text::with_missing_mark(bytes));
+  lines.feed(bytes);
   lines.end();
   text::Line line;
   if (!lines.next(line) || text::trim_end(line.text).empty())

@@ -317,7 +317,7 @@ std::vector<std::pair<std::string, Table>> Table::named_tables(std::string_view 
 
 Result<Document> Document::from_text(std::string_view text, const std::string& name) {
   if (text.size() > file_bytes_max) return Error{Code::invalid, fmt::format("{}: expected at most 16 MiB", name)};
-  auto clean = text::read_whole(text::with_missing_mark(text), name);
+  auto clean = text::read_whole(text, name);
   if (!clean) return std::move(clean).error();
   if (const auto line = line_of_too_deep_key(*clean))
     return Error{Code::invalid, fmt::format("{}:{}: expected a key of at most {} parts", name, *line, key_parts_max)};

@@ -22,7 +22,7 @@ constexpr std::string_view argon2_prefix = "$argon2id$";
 
 text::Lines lines_of_file(std::string_view content) {
   text::Lines lines(content.size() * 2);  // UTF-16 may grow as UTF-8
-  lines.feed(text::with_missing_mark(content));
+  lines.feed(content);
   lines.end();
   return lines;
 }

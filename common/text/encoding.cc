@@ -97,11 +97,4 @@ std::string decode(std::string_view bytes, const std::string& encoding) {
   return is_utf8(utf8) ? std::move(utf8) : with_replacements(utf8);  // iconv passes characters above U+10FFFF
 }
 
-std::string with_missing_mark(std::string_view settings) {
-  const auto is_nul = [&](std::size_t at) { return settings[at] == '\0'; };
-  const bool is_wide =
-      settings.size() >= 4 && is_nul(0) != is_nul(1) && is_nul(0) == is_nul(2) && is_nul(1) == is_nul(3);
-  return std::string(!is_wide ? "" : is_nul(1) ? "\xff\xfe" : "\xfe\xff").append(settings);
-}
-
 }  // namespace edgelog::text

@@ -11,7 +11,7 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
   const PasswordFile after = PasswordFile::parse(written);
   // Each reading takes a byte-order mark off, and binary rubbish that has moved to the front may look like UTF-16.
   edgelog::text::Lines lines(written.size());
-  lines.feed(edgelog::text::with_missing_mark(written));
+  lines.feed(written);
   if (written.find("\xef\xbb\xbf") != std::string::npos || lines.is_utf16()) return 0;
   ASSERT(is_password_of(after.hashes.at("door"), "secret"));
   before.hashes["door"] = after.hashes.at("door");

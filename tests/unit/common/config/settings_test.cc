@@ -310,11 +310,11 @@ TEST(Table, BadFilesGiveErrorsAndNoCrash) {
   EXPECT_FALSE(Document::from_text(std::string(17 << 20, ' '), "big.toml"));
 }
 
-TEST(Table, AnUpgradeStillReadsSettingsInUtf16WithoutAMark) {
+TEST(Table, Utf16WithoutAMarkIsRefused) {
   for (const bool little : {true, false}) {
     const auto document = Document::from_text(as_utf16("name = \"Büro\"\n", little, false), "a.toml");
-    ASSERT_TRUE(document) << document.error().what;
-    EXPECT_EQ(document->root().text("name", ""), "Büro");
+    ASSERT_FALSE(document);
+    EXPECT_THAT(document.error().what, HasSubstr("save the file as UTF-8"));
   }
 }
 
