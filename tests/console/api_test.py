@@ -89,10 +89,11 @@ class Events(unittest.TestCase):
             for i in range(500)
         ]
         world.topic('paged', records, 40)
-        for query, direction in (({}, -1), ({'from_offset': 0}, 1), ({'key': '7'}, -1)):
+        for query, direction in (({}, -1), ({'from_offset': 0}, 1), ({'key': '7*'}, -1)):
             found = [m for step in steps('topics/paged/messages', limit=97, **query) for m in step['messages']]
             for partition in (0, 1, 39):
-                wanted = [r['key'] for r in records if r['partition'] == partition and r['key'].startswith(query.get('key', ''))]
+                start = query.get('key', '').rstrip('*')
+                wanted = [r['key'] for r in records if r['partition'] == partition and r['key'].startswith(start)]
                 self.assertEqual([m['key'] for m in found if m['partition'] == partition], wanted[::direction])
             self.assertEqual({(len(m['value']), 'truncated' in m) for m in found}, {(1, False), (5461, True)})
 

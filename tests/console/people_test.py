@@ -332,7 +332,7 @@ class Trail(unittest.TestCase):
         self.assertEqual([row['action'] for row in rows], ['search', 'download'])
 
     def test_a_prefix_that_may_match_several_sites_names_none(self):
-        events_of('admin', key='north', to_ms=1)
+        events_of('admin', key='north*', to_ms=1)
         estate.await_entry(user='admin', action='search', to_ms=1, site='')
 
     def test_the_page_reads_it_in_steps_with_the_auditors_login(self):
