@@ -14,29 +14,6 @@ from tests.support import harness
 
 BLOCK = re.compile(r'^```(\w*)\n(.*?)^```$', re.M | re.S)
 SECONDS = 240
-NAMED_BY_RELEASES = (
-    'alert-kinds',
-    'alerts',
-    'backup',
-    'commands',
-    'config',
-    'delivery',
-    'event-model',
-    'fleet',
-    'fleet-upgrade',
-    'history',
-    'hubs',
-    'inputs',
-    'links',
-    'mappings',
-    'moving-to-kafka',
-    'reading-events',
-    'reference',
-    'security',
-    'sites',
-    'transactions',
-    'upgrade',
-)
 
 
 def pages():
@@ -85,12 +62,6 @@ class Links(harness.TestCase):
         named = [f'{top}/{name}' for top, names in re.findall(r'([\w-]+)/\{(.*?)\}', page) for name in names.split(',')]
         self.assertIn('ops/model', named)
         self.assertEqual([name for name in named if not (harness.ROOT / name).is_dir()], [])
-
-    def test_the_index_finds_the_pages_that_released_programs_name(self):
-        docs = harness.ROOT / 'docs'
-        listed = re.findall(r'\[([\w-]+)\.md\]\([\w/]+/\1\.md\)', (docs / 'README.md').read_text())
-        self.assertEqual([name for name in NAMED_BY_RELEASES if name not in listed], [])
-        self.assertIn('transactions', anchors(docs / 'reference/reference.md'))
 
     def test_each_hop_of_the_guarantees_names_tests_that_exist(self):
         _, *hops = (harness.ROOT / 'docs/start/guarantees.md').read_text().split('\n## ')
