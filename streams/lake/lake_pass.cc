@@ -17,8 +17,8 @@ namespace {
 
 constexpr std::size_t pieces_ahead = 2, events_per_step = 4'096;
 constexpr auto step_wait = std::chrono::milliseconds(2);
-// A file has the rows of one month at most, so this takes two of them.
-constexpr Millis files_per_pass_span = 32 * day_ms;
+// A pass takes the files that begin within this time. Each has the rows of one month at most.
+constexpr Millis files_per_pass_span = 92 * day_ms;
 
 // If no thread can be started, the one that asks for the result does the work.
 constexpr auto in_background = std::launch::async | std::launch::deferred;

@@ -17,7 +17,7 @@ constexpr Duration commit_when_idle = seconds(3'600);  // the offsets of a group
 constexpr Duration commit_closed_window = milliseconds(100), commit_clock = seconds(1);
 constexpr Duration retention_interval = seconds(300), retention_interval_in_problem = seconds(5);
 constexpr Duration report_interval = milliseconds(100), idle_wait = milliseconds(50);
-constexpr Duration windows_turn = milliseconds(500);
+constexpr Duration windows_turn = milliseconds(500), correction_turn = milliseconds(20);
 constexpr Duration late_run_interval = seconds(1);  // collects a burst of late records into one correction
 constexpr std::size_t outbox_max = 256, last_results_max = 10;
 
@@ -218,14 +218,19 @@ Status Task::correct_from_log() {
     TRY(commit());
     return corrector_->begin();
   }
-  return corrector_->active() ? corrector_->step() : Ok{};
+  for (const Instant end = io::boottime_now() + correction_turn; corrector_->active() && io::boottime_now() < end;) {
+    TRY(corrector_->step());
+    if (evaluator_->outbox().size() >= outbox_max) TRY(send());
+  }
+  return Ok{};
 }
 
 Status Task::deliver() {
   TRY(send());
   const Duration age = io::boottime_now() - committed_at_;
   const bool output = uncommitted_.results + uncommitted_.dead_letters > 0;
-  const bool urgent = output && age >= commit_with_output && !feed_->is_behind_by(backlog_min);
+  const bool has_backlog = feed_->is_behind_by(backlog_min) || (corrector_->active() && !engine_->redo().empty());
+  const bool urgent = output && age >= commit_with_output && !has_backlog;
   const bool due =
       urgent || age >= (output ? commit_in_backlog : commit_when_idle) || (age >= commit_without_output && has_moved());
   const bool awaited = is_read_ && age >= (query_.windows ? commit_closed_window : commit_clock) &&

@@ -44,7 +44,7 @@ class Places(Queries):
         (row,) = self.query("SELECT * FROM t WHERE site = 'ams' AND device != '' AND event_time > '2020-01-01'", self.RECORDS)
         self.assertEqual(list(row), ['key', 'time_ms'])
         self.refused([('SELECT site FROM (SELECT * FROM t)', r'\* leaves this column out')], self.RECORDS)
-        self.query('SELECT device FROM r WHERE device NOT IN (SELECT device FROM t)', self.RECORDS, '', more)
+        self.query('SELECT device FROM r WHERE device NOT IN (SELECT device FROM t)', self.RECORDS, '', more, code=2)
         self.assertIn('write t.device', self.stderr)
 
     def test_they_stand_beside_the_columns_of_views_and_sessions(self):
