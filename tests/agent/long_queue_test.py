@@ -6,6 +6,7 @@ fixed point on, so that the lag does not depend on the machine's speed."""
 import contextlib
 import json
 import random
+import re
 import select
 import socket
 import threading
@@ -69,7 +70,7 @@ class LongQueue(Outage):
             device.send(*(device.publish(Message('events/cams/meter', f'{{"n":{n}}}', 1)) for n in numbers))
             device.reader.read(4 * len(numbers))
 
-    def check(self, interrupt, numbers=range(QUEUED)):
+    def stored_after(self, interrupt, numbers):
         self.publish(numbers)
         self.relay.arm()
         self.agent.start()
@@ -86,7 +87,10 @@ class LongQueue(Outage):
             ]
             return QUEUED in found and found
 
-        stored = harness.until(read, 'the last event has arrived', 120, pause=1)
+        return harness.until(read, 'the last event has arrived', 120, pause=1)
+
+    def check(self, interrupt, numbers=range(QUEUED)):
+        stored = self.stored_after(interrupt, numbers)
         self.assertEqual((len(stored), stored == [*numbers, QUEUED]), (QUEUED + 1, True))
 
     def test_a_kill_doubles_nothing(self):
@@ -99,3 +103,16 @@ class LongQueue(Outage):
     @pytest.mark.full
     def test_a_broken_connection_doubles_nothing(self):
         self.check(self.relay.cut.set)
+
+    @pytest.mark.full
+    def test_the_server_learns_how_many_equal_messages_may_be_doubled(self):
+        doubled = len(self.stored_after(lambda: (self.agent.kill(), self.agent.start()), [0] * QUEUED)) - QUEUED - 1
+        self.assertGreaterEqual(doubled, 0)
+        if not doubled:
+            harness.skip('this Mosquitto resends nothing that is in doubt')
+
+        def reported():
+            described = ' '.join(self.edgelog('agent', 'describe', 'a1').split())
+            return sum(map(int, re.findall(r'up to (\d+) messages may be stored twice, from ', described)))
+
+        harness.until(lambda: reported() >= doubled, f'the server shows a doubt of {doubled} messages', 120, pause=1)
