@@ -168,7 +168,7 @@ Status subscribe_site(const std::string& file, const enrol::Form& given) {
   const Status applied = plan->inputs.empty() && password_file.empty() ? Status(Ok{}) : apply_new_inputs(restarts);
   if (plan->missed.empty()) return applied;
   fmt::print("\n{}", plan->missed);
-  return applied ? Status(Error{Code::io, "the agent does not read every sender; see above"}) : applied;
+  return applied ? Status(Error{Code::io, "some senders are missed or share a key; see above"}) : applied;
 }
 
 }  // namespace
