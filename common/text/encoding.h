@@ -47,8 +47,4 @@ class Encoding {
 // `encoding` names none.
 std::string decode(std::string_view bytes, const std::string& encoding);
 
-// For files of settings and passwords only, which a running installation may have in UTF-16 without a mark: an upgrade
-// must not stop it. They begin with an ASCII character, whose NUL shows the byte order. Returns them with their mark.
-std::string with_missing_mark(std::string_view settings);
-
 }  // namespace edgelog::text
