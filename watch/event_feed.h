@@ -49,6 +49,7 @@ class EventFeed {
   };
   EventFeed(Cluster& cluster, Options options) : cluster_(cluster), options_(std::move(options)) {
     reader_.skip_copies();
+    if (options_.urgent) reader_.share(TakenBack());  // No alarm waits for the list of what was erased.
   }
 
   // Takes its places from the records that save() wrote, and ignores others.

@@ -17,6 +17,7 @@
 #include "ops/kafka/options.h"
 #include "ops/model/format.h"
 #include "watch/board.h"
+#include "watch/sweeping.h"
 
 namespace edgelog::ops::watch {
 namespace {
@@ -138,8 +139,8 @@ int serve_watch(const WatchSettings& w) {
     LOG(error, "{}", started.error().what);
     return started.error().code == Code::invalid ? config::exit_bad_config : 1;
   }
-  std::atomic<int> running = 4;
-  for (const auto work : {stand_for_election, survey_pipeline, send_alerts, track_devices})
+  std::atomic<int> running = 5;
+  for (const auto work : {stand_for_election, survey_pipeline, send_alerts, track_devices, sweep_erased_events})
     std::thread([&, work] {
       work(w.config, board);
       --running;

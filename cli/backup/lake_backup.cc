@@ -47,11 +47,23 @@ std::string keys_of(const std::vector<std::string>& recipients) {
   return keys;
 }
 
+std::int64_t erased_rows_of(const lake::Metadata& table) {
+  std::int64_t rows = 0;
+  for (const auto& [id, erased] : table.progress.erased) rows += erased.rows;
+  return rows;
+}
+
 // This is all that a backup can read of an encrypted shelf.
 enrol::Form lineage_of(const lake::Metadata& table) {
   return {{"uuid", table.uuid},
           {"version", std::to_string(table.version)},
-          {"repaired", std::to_string(table.progress.repaired_at.value())}};
+          {"repaired", std::to_string(table.progress.repaired_at.value())},
+          {"erased", std::to_string(erased_rows_of(table))}};
+}
+
+bool has_erased_rows(const Path& shelf, const lake::Metadata& table) {
+  const auto stored = io::read_file(shelf / lineage_file);
+  return stored && std::max<std::int64_t>(0, enrol::Form::parse(*stored).number("erased")) < erased_rows_of(table);
 }
 
 Error copy_has_more(std::string_view why, const Path& shelf) {
@@ -94,6 +106,8 @@ class LakeSaver {
   Status name_removed_tables(const std::vector<std::string>& tables);
   std::string shelved_name(const std::string& key, const bucket::Info& info) const;
   std::int64_t new_bytes_of(const std::string& name, const lake::TableFiles& table) const;
+  Result<std::vector<Path>> replaced_files(const std::string& name, const lake::TableFiles& table) const;
+  Status make_room_for_table(const std::string& name, const lake::TableFiles& table) const;
   Status shelve(const Path& path, const std::string& content) const;
   Status add_data_file(ShelfIndex& index, const lake::TableFiles& table, const lake::DataFile& file);
   Status add_object(ShelfIndex& index, const std::string& key) const;
@@ -132,7 +146,7 @@ Status LakeSaver::save_table(const std::string& name) {
   if (!*loaded) return Error{Code::corrupt, "it has no metadata; " + folder.remedy()};
   const lake::TableFiles& table = **loaded;
   TRY(check_lineage(shelf_of(name), table.metadata));
-  TRY(options_.make_room(new_bytes_of(name, table)));  // Half a copy would take room, and restore nothing.
+  TRY(make_room_for_table(name, table));
   TRY(io::make_folder(shelf_of(name)));
   ShelfIndex index{name, table.metadata.uuid, table.metadata.version};
   TRY(add_object(index, lake::version_key(folder.prefix, index.version)));
@@ -197,6 +211,44 @@ std::int64_t LakeSaver::new_bytes_of(const std::string& name, const lake::TableF
     if (info && !io::file_exists(shelf_of(name) / shelved_name(key, *info))) bytes += file->bytes;
   }
   return bytes;
+}
+
+// What the shelf has beside the table's present data files. Each file that it lacks is decoded, so that damage
+// never replaces good files.
+Result<std::vector<Path>> LakeSaver::replaced_files(const std::string& name, const lake::TableFiles& table) const {
+  const auto content = content_of(shelf_of(name));
+  TRY(content);
+  std::set<std::string> names(content->begin(), content->end());
+  for (const lake::DataFile* file : table.contents.files()) {
+    const std::string key = table.folder.key(file->name);
+    if (const auto info = source_.head(key); info && names.erase(shelved_name(key, *info)) > 0) continue;
+    const auto bytes = table.folder.get(file->name);
+    TRY(bytes);
+    TRY(lake::verify_file(table.folder, table.metadata.columns, *file, *bytes));
+  }
+  names.erase(lineage_file);
+  std::vector<Path> files;
+  if (names.erase(shelf_index_file) > 0) files.push_back(shelf_of(name) / shelf_index_file);  // It must go first.
+  for (const std::string& file : names) files.push_back(shelf_of(name) / file);
+  return files;
+}
+
+// Half a copy would take room, and restore nothing. An erasure may rewrite every file of a table, and the copy must
+// obey it even if the disk cannot hold both versions. Only then do the old files go before the new ones have come.
+Status LakeSaver::make_room_for_table(const std::string& name, const lake::TableFiles& table) const {
+  const std::int64_t new_bytes = new_bytes_of(name, table);
+  Status room = options_.make_room(new_bytes);
+  if (room || room.error().code != Code::full || !has_erased_rows(shelf_of(name), table.metadata)) return room;
+  const auto replaced = replaced_files(name, table);
+  TRY(replaced);
+  std::int64_t old_bytes = 0;
+  for (const Path& file : *replaced)
+    if (struct stat about{}; ::stat(file.c_str(), &about) == 0) old_bytes += about.st_size;
+  if (old_bytes < new_bytes && !options_.make_room(new_bytes - old_bytes))
+    return Error{Code::full, "its copy still has erased rows: " + room.error().what};
+  for (const Path& file : *replaced)
+    if (::unlink(file.c_str()) != 0) return io::system_error("delete", file);
+  return Ok{};
 }
 
 Status LakeSaver::shelve(const Path& path, const std::string& content) const {

@@ -20,8 +20,9 @@ struct SavedLake {
   std::vector<std::string> too_large = {};  // Likewise, for want of room.
 };
 
-// A table's copy changes in one step. It never follows a table that is damaged, was rebuilt or removed, has gone back,
-// or has given up rows in a repair: the copy may be all that is left of those rows.
+// A table's copy changes in one step, unless only deleting erased rows first makes room for it. It never follows a
+// table that is damaged, was rebuilt or removed, has gone back, or has given up rows in a repair: the copy may be all
+// that is left of those rows.
 Result<SavedLake> back_up_lake(const LocalLake& local, const LakeBackupOptions& options);
 
 // The names of this machine's lakes that have no copy on another disk or in a bucket, as far as the user may see.

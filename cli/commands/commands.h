@@ -76,6 +76,7 @@ Status audit_command(Call& call);
 Status quota_list(Call& call);
 Status quota_set(Call& call);
 Status quota_remove(Call& call);
+Status erase_events(Call& call);
 Status lake_erase(Call& call);
 Status lake_erasures(Call& call);
 Status lake_copy(Call& call);

@@ -1,19 +1,21 @@
-// edgelog lake erase.
+// edgelog lake erase, and what `edgelog erase` shares with it.
 #include <fmt/format.h>
 #include <fmt/ranges.h>
 
 #include <set>
 
-#include "cli/commands/call.h"
 #include "cli/commands/commands.h"
-#include "cli/lake/files.h"
-#include "cli/lake/lakes.h"
+#include "cli/commands/erase_command.h"
+#include "cli/erase/rights.h"
 #include "common/config/quantity.h"
+#include "common/io/files.h"
 #include "common/sasl/scram.h"
 #include "common/text/iso8601.h"
+#include "common/text/lines.h"
 #include "common/text/strings.h"
 #include "common/text/utf8.h"
 #include "common/uplink/commands.h"
+#include "lake/requests/versions.h"
 #include "ops/kafka/topics.h"
 
 namespace edgelog::ops::cli {
@@ -24,48 +26,54 @@ std::string loose_sentence(const std::string& column, std::int64_t rows, bool is
                      column == lake::column_names ? "a field's name" : "the column " + column, plural(rows, "row"));
 }
 
-class LakeErasure {
- public:
-  explicit LakeErasure(Call& call) : call_(call) {}
-  Status run();
+// The file may be a list of people, so no message quotes it.
+Result<std::vector<std::string>> values_in_file(const std::string& path) {
+  constexpr std::size_t values_max = 1000;
+  const auto bytes = io::read_file(path);
+  TRY(bytes);
+  const auto lines = text::read_whole(*bytes, path);
+  TRY(lines);
+  std::set<std::string> values;
+  for (std::string_view rest = *lines; !rest.empty();)
+    if (const std::string_view value = text::trim(text::take_until(rest, '\n')); !value.empty()) values.emplace(value);
+  if (values.empty() || values.size() > values_max)
+    return Error{
+        Code::invalid,
+        fmt::format("--values-file: expected 1 to 1,000 values, one in each line, but {} has {}", path, values.size())};
+  return std::vector(values.begin(), values.end());
+}
 
- private:
-  Status read_flags();
-  Status read_period();
-  std::string period_phrase() const;
-  Result<std::vector<std::string>> lakes_to_await(const Lakes& lakes, const std::string& table) const;
-  Status make_requests(Lakes& lakes);
-  bool is_carried(const Lakes& lakes, const std::string& table) const;
-  std::vector<std::string> notes_on_other_topics(const Lakes& lakes) const;
-  Result<std::shared_ptr<bucket::Bucket>> open_files(Lakes& lakes, const std::string& name) const;
-  const lake::Request& request_of(const Lakes::Awaited& table) const;
-  Result<Matches> show_matches(Lakes& lakes, const Lakes::Awaited& table, std::vector<std::string>& lines) const;
-  std::vector<std::string> preview(Lakes& lakes);
-  Status list_rows(Lakes& lakes) const;
-  Status report(Lakes& lakes) const;
-  std::vector<std::string> other_tables(const Lakes& lakes) const;
+std::string sentence_on_copy(const std::string& url) {
+  if (url.find("/.replaced-") != std::string::npos)
+    return fmt::format("A table that was set aside may still have the rows, so delete it: {}", url);
+  return fmt::format("The copy in {} has the rows until its backup or `edgelog lake copy` runs again.", url);
+}
 
-  Call& call_;
-  std::vector<std::pair<std::string, std::string>> conditions_;  // Each field and its value.
-  std::vector<std::string> tables_;                              // Those that were named, and then their copies.
-  CopiesOfTopics copies_;
-  std::optional<WallMillis> from_, to_;
-  Duration timeout_{};
-  std::vector<lake::Request> requests_;
-  std::vector<Lakes::Awaited> awaited_;
-  Matches previewed_;
-};
+}  // namespace
 
-Status LakeErasure::read_flags() {
+Status EraseCommand::read_values() {
+  if (call_.has("field") != call_.has("values-file") || (call_.has("field") && call_.text("field").empty()))
+    return Error{Code::invalid,
+                 "expected --field and --values-file together, such as --field card --values-file cards.txt"};
+  if (!call_.has("values-file")) return Ok{};
+  auto values = values_in_file(call_.text("values-file"));
+  TRY(values);
+  conditions_.push_back({call_.text("field"), std::move(*values)});
+  return Ok{};
+}
+
+Status EraseCommand::read_flags() {
   constexpr std::size_t conditions_max = 16;
   const Error expected{Code::invalid, "expected --where FIELD=VALUE, such as --where badge=4711, up to 16 times"};
   for (const std::string& where : call_.texts("where")) {
     const std::size_t equals = where.find('=');
     if (equals == 0 || equals == std::string::npos || equals + 1 == where.size()) return expected;
-    const std::string& field = conditions_.emplace_back(where.substr(0, equals), where.substr(equals + 1)).first;
+    const std::string& field =
+        conditions_.emplace_back(Where{where.substr(0, equals), {where.substr(equals + 1)}}).field;
     if (!text::is_utf8(where) || text::trim(field) != field)
       return Error{Code::invalid, "--where: expected UTF-8 text, and no space around the field's name"};
   }
+  TRY(read_values());
   if (conditions_.empty() || conditions_.size() > conditions_max) return expected;
   for (const std::string& word : call_.words)
     for (const std::string& table : text::split(word, ','))
@@ -79,7 +87,7 @@ Status LakeErasure::read_flags() {
   return read_period();
 }
 
-Status LakeErasure::read_period() {
+Status EraseCommand::read_period() {
   std::int64_t from = at_start, to = at_end;
   TRY(call_.time("from", from));
   TRY(call_.time("to", to));
@@ -94,19 +102,19 @@ Status LakeErasure::read_period() {
 }
 
 // In UTC, so that it shows how a date without a zone was read.
-std::string LakeErasure::period_phrase() const {
+std::string EraseCommand::period_phrase() const {
   return (from_ ? " from " + text::format_iso8601(*from_) : "") + (to_ ? " before " + text::format_iso8601(*to_) : "");
 }
 
 // A site is no person, and must keep its later results even if a table gives its name.
-bool LakeErasure::is_carried(const Lakes& lakes, const std::string& table) const {
+bool EraseCommand::is_carried(const Lakes& lakes, const std::string& table) const {
   if (call_.has("anywhere")) return carries_field(lakes.queries(), table, std::nullopt);
   return std::ranges::any_of(conditions_, [&](const auto& condition) {
-    return text::lower_case(condition.first) != "site" && carries_field(lakes.queries(), table, condition.first);
+    return text::lower_case(condition.field) != "site" && carries_field(lakes.queries(), table, condition.field);
   });
 }
 
-std::vector<std::string> LakeErasure::notes_on_other_topics(const Lakes& lakes) const {
+std::vector<std::string> EraseCommand::notes_on_other_topics(const Lakes& lakes) const {
   std::vector<std::string> sentences;
   for (const std::string& name : copies_.names)
     sentences.push_back(fmt::format("The request also covers {}, which is a copy of {}.", name,
@@ -138,11 +146,11 @@ std::vector<std::string> LakeErasure::notes_on_other_topics(const Lakes& lakes) 
   return sentences;
 }
 
-// A copy needs no table of its own, since a lake that takes it up later obeys the request too.
-Result<std::vector<std::string>> LakeErasure::lakes_to_await(const Lakes& lakes, const std::string& table) const {
+// A copy, or a topic of `edgelog erase`, needs no table, since a lake that takes it up later obeys the request too.
+Result<std::vector<std::string>> EraseCommand::lakes_to_await(const Lakes& lakes, const std::string& table) const {
   const std::vector<std::string> chosen = text::split(call_.text("lake"), ',');
   std::vector<std::string> names = lakes.with_table(table);
-  if (std::ranges::count(copies_.names, table) > 0) {
+  if (std::ranges::count(copies_.names, table) > 0 || is_everywhere_) {
     if (call_.has("lake"))
       std::erase_if(names, [&](const auto& name) { return std::ranges::count(chosen, name) == 0; });
     return names;
@@ -157,32 +165,60 @@ Result<std::vector<std::string>> LakeErasure::lakes_to_await(const Lakes& lakes,
                                             table)};
 }
 
-Status LakeErasure::make_requests(Lakes& lakes) {
+lake::Request EraseCommand::request_for(const Lakes& lakes, const std::string& table) const {
+  lake::Request request{
+      text::hex(sasl::random_bytes(8)), table, text::hex(sasl::random_bytes(16)), {}, call_.has("anywhere")};
+  request.version = is_everywhere_ ? lake::everywhere_version : lake::late_version;
+  request.from = from_;
+  request.to = to_;
+  request.results = span_of_results(lakes.queries(), table);
+  if (request.results && !to_ && is_carried(lakes, table)) request.results->back_ms = lake::span_ms_max;
+  for (const auto& [id, earlier] : lakes.topic().requests())
+    if (earlier.topic == table) request.salt = earlier.salt;
+  for (const auto& [field, values] : conditions_) {
+    std::vector<lake::Digest>& digests = request.conditions.emplace_back(lake::Condition{field, {}}).digests;
+    for (const std::string& value : values)
+      std::ranges::move(lake::digests_of(request.salt, value), std::back_inserter(digests));
+  }
+  return request;
+}
+
+Status EraseCommand::make_requests(Lakes& lakes) {
   if (!call_.has("csv")) copies_ = copies_of(call_.cluster(), lakes.topic(), tables_);
   tables_.insert(tables_.end(), copies_.names.begin(), copies_.names.end());
   for (const std::string& table : tables_) {
-    lake::Request request{
-        text::hex(sasl::random_bytes(8)), table, text::hex(sasl::random_bytes(16)), {}, call_.has("anywhere")};
-    request.from = from_;
-    request.to = to_;
-    if (from_ || to_) request.version = 3;
-    request.results = span_of_results(lakes.queries(), table);
-    if (request.results && !to_ && is_carried(lakes, table)) request.results->back_ms = lake::span_ms_max;
-    for (const auto& [id, earlier] : lakes.topic().requests())
-      if (earlier.topic == table) request.salt = earlier.salt;
-    for (const auto& [field, value] : conditions_)
-      request.conditions.push_back({field, lake::digests_of(request.salt, value)});
+    const lake::Request& request = requests_.emplace_back(request_for(lakes, table));
     const auto names = lakes_to_await(lakes, table);
     if (!names) return names.error();
     for (const std::string& name : *names) awaited_.push_back({request.id, table, name});
-    requests_.push_back(std::move(request));
   }
   return Ok{};
 }
 
+Status EraseCommand::send_requests(Lakes& lakes) {
+  TRY(call_.cluster().refresh());  // A topic may have got partitions while the question waited.
+  for (lake::Request& request : requests_) {
+    TRY(mark_events(call_.cluster(), request));
+    request.made = io::wall_now();
+  }
+  return lakes.topic().send(requests_);
+}
+
+std::string EraseCommand::question(std::string_view noun) const {
+  std::vector<std::string> phrases;
+  for (const auto& [field, values] : conditions_) {
+    const std::string value =
+        values.size() == 1 ? '"' + values[0] + '"' : "one of " + plural(std::ssize(values), "value");
+    phrases.push_back(call_.has("anywhere") ? fmt::format("that has the word {} anywhere", value)
+                                            : fmt::format("whose {} is {}", field, value));
+  }
+  return fmt::format("This erases every {} of {}{} {}. That cannot be undone.", noun, joined(tables_), period_phrase(),
+                     fmt::join(phrases, " and "));
+}
+
 // Whoever may write to the topic can forge a description, so it may name a folder to read but never where keys are
 // sent.
-Result<std::shared_ptr<bucket::Bucket>> LakeErasure::open_files(Lakes& lakes, const std::string& name) const {
+Result<std::shared_ptr<bucket::Bucket>> EraseCommand::open_files(Lakes& lakes, const std::string& name) const {
   const auto settings = read_lake_settings(call_.text("worker-config", default_connect_settings));
   if (!settings && call_.has("worker-config")) return settings.error();
   const auto described = lakes.topic().lakes().find(name);
@@ -199,12 +235,12 @@ Result<std::shared_ptr<bucket::Bucket>> LakeErasure::open_files(Lakes& lakes, co
                "with --worker-config"};
 }
 
-const lake::Request& LakeErasure::request_of(const Lakes::Awaited& table) const {
+const lake::Request& EraseCommand::request_of(const Lakes::Awaited& table) const {
   return *std::ranges::find(requests_, table.id, &lake::Request::id);
 }
 
-Result<Matches> LakeErasure::show_matches(Lakes& lakes, const Lakes::Awaited& table,
-                                          std::vector<std::string>& lines) const {
+Result<Matches> EraseCommand::show_matches(Lakes& lakes, const Lakes::Awaited& table,
+                                           std::vector<std::string>& lines) const {
   constexpr std::size_t examples_max = 5;
   const auto store = open_files(lakes, table.lake);
   if (!store) return store.error();
@@ -226,10 +262,12 @@ Result<Matches> LakeErasure::show_matches(Lakes& lakes, const Lakes::Awaited& ta
   return matches;
 }
 
-std::vector<std::string> LakeErasure::preview(Lakes& lakes) {
+std::vector<std::string> EraseCommand::preview(Lakes& lakes) {
   std::vector<std::string> lines;
   for (const Lakes::Awaited& table : awaited_) {
     const auto matches = show_matches(lakes, table, lines);
+    if (!lake_fields_.contains(table.table) || !matches)
+      lake_fields_[table.table] = matches ? std::optional(matches->fields) : std::nullopt;
     if (matches) {
       previewed_.named += matches->named;
       previewed_.loose += matches->loose;
@@ -239,13 +277,14 @@ std::vector<std::string> LakeErasure::preview(Lakes& lakes) {
                                 matches.error().what));
     if (call_.has("dry-run")) call_.exit_code = 1;
   }
-  lines.emplace_back("Events that still wait in the log are not counted, and would be left out too.");
+  if (!is_everywhere_)
+    lines.emplace_back("Events that still wait in the log are not counted, and would be left out too.");
   std::ranges::move(notes_on_other_topics(lakes), std::back_inserter(lines));
   return lines;
 }
 
 // Every lake has the same events, so the first that can be read serves.
-Status LakeErasure::list_rows(Lakes& lakes) const {
+Status EraseCommand::list_rows(Lakes& lakes) const {
   auto store = open_files(lakes, awaited_[0].lake);
   for (std::size_t i = 1; !store && i < awaited_.size(); ++i) store = open_files(lakes, awaited_[i].lake);
   if (!store) return Error{Code::io, fmt::format("the lake {}: {}", awaited_.back().lake, store.error().what)};
@@ -269,7 +308,7 @@ Status LakeErasure::list_rows(Lakes& lakes) const {
   return Ok{};
 }
 
-std::vector<std::string> LakeErasure::other_tables(const Lakes& lakes) const {
+std::vector<std::string> EraseCommand::other_tables(const Lakes& lakes) const {
   std::vector<std::string> sentences;
   std::set<std::string> others = lakes.tables();
   for (const std::string& table : tables_) {
@@ -281,7 +320,7 @@ std::vector<std::string> LakeErasure::other_tables(const Lakes& lakes) const {
   }
   if (!others.empty())
     sentences.push_back(fmt::format("The tables of other topics were not searched: {}.", fmt::join(others, ", ")));
-  const auto names_site = [](const auto& condition) { return text::lower_case(condition.first) == "site"; };
+  const auto names_site = [](const auto& condition) { return text::lower_case(condition.field) == "site"; };
   if (call_.has("anywhere") || std::ranges::any_of(conditions_, names_site))
     sentences.emplace_back(
         "The table edgelog.sites names each site and agent until `edgelog agent forget` removes the agent, and "
@@ -289,13 +328,7 @@ std::vector<std::string> LakeErasure::other_tables(const Lakes& lakes) const {
   return sentences;
 }
 
-std::string sentence_on_copy(const std::string& url) {
-  if (url.find("/.replaced-") != std::string::npos)
-    return fmt::format("A table that was set aside may still have the rows, so delete it: {}", url);
-  return fmt::format("The copy in {} has the rows until its backup or `edgelog lake copy` runs again.", url);
-}
-
-Status LakeErasure::report(Lakes& lakes) const {
+Status EraseCommand::report(Lakes& lakes) const {
   std::vector<std::string> sentences;
   std::set<std::string> copies;
   std::int64_t rows = 0, elsewhere = 0, in_log_until_ms = 0;
@@ -327,8 +360,8 @@ Status LakeErasure::report(Lakes& lakes) const {
       "A site's agent.db may hold delivered events until new ones overwrite them. Its folder agent.copies keeps them "
       "for `keep_delivered`, by default until the site has been online for three days.");
   sentences.emplace_back(
-      "Backup files and exports keep their copies. Events that arrive from now on are kept, also those of a site that "
-      "was offline. A later import of earlier times is erased too.");
+      "Backup files and exports keep their copies. Events that happen from now on are kept. Earlier ones that a site "
+      "delivers later, or that are imported, are erased too.");
   if (call_.has("json"))
     return call_.done(fmt::format("{}", fmt::join(sentences, " ")),
                       {{"rows", rows}, {"elsewhere", elsewhere}, {"in_log_until_ms", in_log_until_ms}});
@@ -336,7 +369,7 @@ Status LakeErasure::report(Lakes& lakes) const {
   return Ok{};
 }
 
-Status LakeErasure::run() {
+Status EraseCommand::erase_in_lakes() {
   TRY(read_flags());
   TRY(call_.connect());
   Lakes lakes(call_.cluster());
@@ -353,25 +386,16 @@ Status LakeErasure::run() {
     for (const std::string& line : lines) call_.has("dry-run") ? print_line(printable(line)) : tell(printable(line));
     if (call_.has("dry-run")) return lakes.check_complete();
   }
-  std::vector<std::string> phrases;
-  for (const auto& [field, value] : conditions_)
-    phrases.push_back(call_.has("anywhere") ? fmt::format("that has the word \"{}\" anywhere", value)
-                                            : fmt::format("whose {} is \"{}\"", field, value));
-  TRY(call_.confirmed(fmt::format("This erases every row of {}{} {}. That cannot be undone.", joined(tables_),
-                                  period_phrase(), fmt::join(phrases, " and "))));
-  TRY(call_.cluster().refresh());  // A topic may have got partitions while the question waited.
-  for (lake::Request& request : requests_) {
-    TRY(mark_events(call_.cluster(), request));
-    request.made = io::wall_now();
-  }
-  TRY(lakes.topic().send(requests_));
+  TRY(call_.confirmed(question("row")));
+  TRY(send_requests(lakes));
+  // A login that may only erase from the lakes leaves this to `edgelog watch`.
+  for (const Status& step : {erasing::prepare_logins(call_.cluster()), hide_events()})
+    if (!step) tell(printable("edgelog: warning: readers may still show these events: " + step.error().what));
   TRY(lakes.await(awaited_, timeout_));
   TRY(report(lakes));
   return lakes.check_complete();
 }
 
-}  // namespace
-
-Status lake_erase(Call& call) { return LakeErasure(call).run(); }
+Status lake_erase(Call& call) { return EraseCommand(call).erase_in_lakes(); }
 
 }  // namespace edgelog::ops::cli

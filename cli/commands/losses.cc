@@ -5,6 +5,7 @@
 #include "common/fleet/coverage_page.h"
 #include "common/uplink/names.h"
 #include "ops/kafka/coverage.h"
+#include "ops/kafka/refusals.h"
 #include "ops/kafka/topics.h"
 #include "ops/kafka/writer.h"
 #include "ops/model/silences.h"
@@ -76,7 +77,8 @@ Status site_losses(Call& call) {
                  fmt::format("there is no site \"{}\"; `edgelog site list` shows all", call.text("site"))};
   const auto recorded = read_coverage(call.cluster(), *site, *asked);
   TRY(recorded);
-  const Coverage coverage = with_silences(*recorded, snapshot->notices);
+  Coverage coverage = with_silences(*recorded, snapshot->notices);
+  TRY(add_dead_letters(call.cluster(), coverage));
   if (call.has("json")) return print_json([&](Document& out) { describe(out, coverage); });
   print_site_losses(coverage);
   return Ok{};

@@ -22,18 +22,29 @@ struct RecordedCommand {
   RecordedWords words;
 };
 
-constexpr RecordedCommand recorded_commands[] = {
-    {"agent invite", "invite", RecordedWords::site},       {"agent revoke", "revoke", RecordedWords::site},
-    {"agent forget", "forget", RecordedWords::site},       {"agent logs", "ask-site", RecordedWords::site},
-    {"agent settings", "ask-site", RecordedWords::site},   {"agent try", "ask-site", RecordedWords::site},
-    {"fleet apply", "order", RecordedWords::left_out},     {"lake erase", "erase", RecordedWords::topics},
-    {"device forget", "forget", RecordedWords::keys},      {"backup", "backup", RecordedWords::left_out},
-    {"device set", "change-device", RecordedWords::keys},  {"alert mute", "mute", RecordedWords::site},
-    {"alert unmute", "unmute", RecordedWords::site},       {"alert ack", "acknowledge", RecordedWords::keys},
-    {"agent move", "change-site", RecordedWords::site},    {"send", "send-command", RecordedWords::keys},
-    {"fleet upgrade", "upgrade", RecordedWords::left_out}, {"import", "import", RecordedWords::left_out},
-    {"migrate", "migrate", RecordedWords::left_out},       {"agent replace-ca", "replace-ca", RecordedWords::left_out},
-    {"group seek", "seek", RecordedWords::group},          {"apply", "order", RecordedWords::left_out}};
+constexpr RecordedCommand recorded_commands[] = {{"agent invite", "invite", RecordedWords::site},
+                                                 {"agent revoke", "revoke", RecordedWords::site},
+                                                 {"agent forget", "forget", RecordedWords::site},
+                                                 {"agent logs", "ask-site", RecordedWords::site},
+                                                 {"agent settings", "ask-site", RecordedWords::site},
+                                                 {"agent try", "ask-site", RecordedWords::site},
+                                                 {"fleet apply", "order", RecordedWords::left_out},
+                                                 {"lake erase", "erase", RecordedWords::topics},
+                                                 {"device forget", "forget", RecordedWords::keys},
+                                                 {"backup", "backup", RecordedWords::left_out},
+                                                 {"device set", "change-device", RecordedWords::keys},
+                                                 {"alert mute", "mute", RecordedWords::site},
+                                                 {"alert unmute", "unmute", RecordedWords::site},
+                                                 {"alert ack", "acknowledge", RecordedWords::keys},
+                                                 {"agent move", "change-site", RecordedWords::site},
+                                                 {"send", "send-command", RecordedWords::keys},
+                                                 {"fleet upgrade", "upgrade", RecordedWords::left_out},
+                                                 {"import", "import", RecordedWords::left_out},
+                                                 {"migrate", "migrate", RecordedWords::left_out},
+                                                 {"agent replace-ca", "replace-ca", RecordedWords::left_out},
+                                                 {"group seek", "seek", RecordedWords::group},
+                                                 {"apply", "order", RecordedWords::left_out},
+                                                 {"erase", "erase", RecordedWords::topics}};
 
 const RecordedCommand* find_recorded(const Command& command) {
   const auto found = std::ranges::find(recorded_commands, command.name, &RecordedCommand::name);
@@ -85,6 +96,7 @@ std::string fields_of_conditions(const Call& call) {
   for (const std::string& condition : call.texts("where"))
     if (const std::size_t equals = condition.find('='); condition.find_first_not_of('=', equals) != std::string::npos)
       fields.push_back(condition.substr(0, equals));
+  if (call.has("values-file")) fields.push_back(call.text("field"));
   return joined(fields);
 }
 

@@ -5,11 +5,13 @@
 
 #include "cli/commands/call.h"
 #include "cli/commands/commands.h"
+#include "cli/erase/rights.h"
 #include "cli/import/undo_rights.h"
 #include "cli/lake/offer_rights.h"
 #include "common/config/quantity.h"
 #include "common/uplink/names.h"
 #include "lake/reader/offers.h"
+#include "lake/requests/request.h"
 #include "ops/adapters/machine.h"
 #include "ops/kafka/brokers.h"
 #include "ops/kafka/sites.h"
@@ -194,6 +196,7 @@ Result<UserChange> prepare_change(Call& call, const Rights& wanted) {
   if (const auto scope = scope_of(wanted); scope && scope->acts) TRY(let_consoles_act(cluster));
   UserChange change = planned_change(*before, wanted, call.has("replace"));
   TRY(add_trail_denials(cluster, name, change));
+  if (name != "*" && cluster.topic(lake::erasures_topic)) erasing::keep_requests_private(change);
   const auto others = protect_offers(cluster, name, wanted, change);
   if (!others) return others.error();
   if (!others->empty())

@@ -7,6 +7,7 @@
 #include "common/bucket/retrying.h"
 #include "common/config/table.h"
 #include "common/text/iso8601.h"
+#include "common/text/strings.h"
 #include "lake/rescue/accounting.h"
 #include "lake/rows/fixed_columns.h"
 #include "ops/adapters/terminal.h"
@@ -53,6 +54,8 @@ Result<Matches> search_table(bucket::Bucket& store, const lake::Request& request
   const lake::Columns& columns = table->metadata.columns;
   lake::Eraser eraser({{request, {.all_rows = true}}});
   Matches matches;
+  for (const lake::Column& column : columns)
+    matches.fields.insert({text::lower_case(column.name), text::lower_case(column.field)});
   std::int64_t read = 0;
   for (const lake::DataFile* file : table->contents.files()) {
     const auto search = [&](const lake::Rows& rows) -> Status {

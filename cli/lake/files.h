@@ -2,6 +2,7 @@
 // Reads a lake's files from this machine, with the settings of its workers.
 #include <functional>
 #include <memory>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -21,6 +22,7 @@ Result<std::shared_ptr<bucket::Bucket>> open_store(const bucket::Settings& setti
 struct Matches {
   std::int64_t named = 0, loose = 0;
   std::map<std::string, std::int64_t> loose_by_column = {};
+  std::set<std::string> fields = {};  // The names of the table's columns and their fields, in lower case.
 };
 
 // Reads the newest version of the request's table, and calls `visit` for each row that matches at least loosely.

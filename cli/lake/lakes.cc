@@ -35,13 +35,6 @@ std::string reader_sentence(const std::string& group, const std::string& topics)
   return fmt::format("The consumer group {} has read {}, and may keep a copy.", group, topics);
 }
 
-std::string advice_on_silence(const ErasureTopic& topic, const std::string& id) {
-  const auto request = topic.requests().find(id);
-  const bool has_period = request != topic.requests().end() && (request->second.from || request->second.to);
-  return fmt::format("see the status page of edgelog-connect{}",
-                     has_period ? "; a worker before 0.6 ignores --from and --to" : "");
-}
-
 }  // namespace
 
 Status Lakes::find(Duration timeout) {
@@ -94,7 +87,7 @@ std::set<std::string> Lakes::tables() const {
 std::string Lakes::obstacle_of(const Awaited& awaited) const {
   const auto described = topic_.lakes().find(awaited.lake);
   if (described == topic_.lakes().end())
-    return "its worker is stopped, cannot reach its store, or has a release before 0.5, which ignores this request";
+    return "its worker is stopped, cannot reach its store, or has an earlier release, which ignores this request";
   const auto problem = described->second.problems.find(awaited.table);
   return problem == described->second.problems.end() ? "" : problem->second;
 }
@@ -112,7 +105,7 @@ Status Lakes::await(const std::vector<Awaited>& awaited, Duration timeout) {
         printable(fmt::format("Waiting for the lake {} to rewrite the files of {}", silent->lake, silent->table)));
     if (io::boottime_now() < std::min(until, unhindered + seconds(60))) continue;
     std::string cause = read ? obstacle : read.error().what;
-    if (cause.empty()) cause = advice_on_silence(topic_, silent->id);
+    if (cause.empty()) cause = "see the status page of edgelog-connect; a worker before 0.10 ignores this request";
     return Error{Code::timeout,
                  printable(fmt::format(
                      "the lake {} has not finished, so the rows of {} may still be there: {}. The request is stored, "
@@ -137,11 +130,11 @@ std::vector<std::string> Lakes::other_copies(const std::vector<std::string>& top
     sentences.push_back(
         fmt::format("Events that were refused stay in {} for the retention there.", joined(dead_letters)));
   sentences.emplace_back(
-      "The list of devices keeps each device's name and room, and shows its latest values while the log has them. "
+      "The list of devices keeps each device's name and room, but hides the latest values that were erased. "
       "`edgelog device forget SITE/DEVICE` removes a device, and SITE/ all of a site.");
   sentences.emplace_back(
-      "Past alarms stay listed for 90 days, and show their events while the log has them; `edgelog topic set TOPIC "
-      "--retention` shortens that. Mail, chat and webhooks keep the messages that they got, so delete those there.");
+      "Past alarms stay listed for 90 days, without their events. "
+      "Mail, chat and webhooks keep the messages that they got, so delete those there.");
   return sentences;
 }
 

@@ -23,6 +23,7 @@ class Lakes {
   // The lakes that have a table, and all tables that they have.
   std::vector<std::string> with_table(const std::string& table) const;
   std::set<std::string> tables() const;
+  const std::vector<Group>& groups() const { return groups_; }
   // As far as the groups could be read; other_copies() says if some could not.
   const std::vector<QueryLink>& queries() const { return queries_; }
 

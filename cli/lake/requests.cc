@@ -36,6 +36,7 @@ Status record_high_watermarks(Cluster& cluster, lake::Request& request) {
 // Of the first or the last event in the range.
 Status note_landmark(Cluster& cluster, const std::string& topic, Range range, bool last, lake::Landmarks& landmarks) {
   Reader reader(cluster);
+  reader.share(TakenBack());  // A lake sees the erased records too.
   const std::int32_t partition = range.partition.value();
   while (range.size() > 0 && (last || !landmarks.contains(partition)))
     TRY(reader.read_retrying(

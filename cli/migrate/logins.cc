@@ -5,6 +5,8 @@
 #include <algorithm>
 #include <array>
 
+#include "cli/erase/rights.h"
+
 namespace edgelog::ops::migrating {
 namespace {
 
@@ -92,7 +94,8 @@ RecreatedUser recreate_user(const std::string& name, const User& user) {
   // `user add` writes these by itself where they are needed.
   const auto is_implied = [](const Right& right) {
     const bool is_on_list = right.name == "edgelog.undone" || right.name == "edgelog.connect.lakes";
-    return right == register_mark || is_trail_denial(right) || (is_on_own_topic(right) && is_on_list);
+    return right == register_mark || is_trail_denial(right) || erasing::is_request_denial(right) ||
+           (is_on_own_topic(right) && is_on_list);
   };
   recreated.other_rights = std::ranges::count_if(rest, std::not_fn(is_implied));
   return recreated;

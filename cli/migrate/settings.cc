@@ -3,10 +3,13 @@
 #include <algorithm>
 #include <array>
 
+#include "cli/erase/rights.h"
 #include "cli/import/undo_rights.h"
+#include "lake/requests/request.h"
 #include "ops/adapters/terminal.h"
 #include "ops/kafka/compaction.h"
 #include "ops/kafka/follower.h"
+#include "ops/kafka/places.h"
 #include "ops/kafka/table_writer.h"
 #include "ops/kafka/workers.h"
 #include "ops/model/watched.h"
@@ -28,7 +31,9 @@ constexpr std::array setting_kinds{
     SettingKind{devices_topic, "/meter/", "meter mark"},
     SettingKind{undone_topic, "/meter/", ""},
     SettingKind{undone_topic, expiry_mark_prefix, "retention mark"},
+    SettingKind{undone_topic, erased_places_prefix, ""},
     SettingKind{undone_topic, "", "undone import"},
+    SettingKind{lake::erasures_topic, "", "erasure request"},
     SettingKind{watch_topic, "import/", "import"},
     SettingKind{watch_topic, "serves/", "site assignment"},
     SettingKind{watch_topic, "listed/", "listed site"},
@@ -54,7 +59,8 @@ Result<Settings> read_settings(Cluster& cluster, std::string_view topic) {
     const auto* const kind = std::ranges::find_if(setting_kinds, [&](const SettingKind& one) {
       return one.topic == topic && record.key().starts_with(one.key_prefix);
     });
-    if (kind != setting_kinds.end())
+    // A lake answers again in the other cluster.
+    if (kind != setting_kinds.end() && !(topic == lake::erasures_topic && lake::is_reply_key(record.key())))
       settings[{kind - setting_kinds.begin(), std::string(record.key())}] = {
           record.time_ms, record.record.value ? std::optional(std::string(record.value())) : std::nullopt,
           !record.header(copy_header).empty()};
@@ -88,6 +94,7 @@ Settings changes_for(Settings old, const Settings& present, SettingsCopy::Summar
 Status write_settings(Cluster& cluster, const std::string& topic, const Settings& settings) {
   if (settings.empty()) return Ok{};
   if (topic == undone_topic) TRY(importing::grant_undone_rights(cluster));
+  if (topic == lake::erasures_topic) TRY(erasing::prepare_logins(cluster));
   TRY(topic == workers_topic ? ensure_workers_topic(cluster) : ensure_table(cluster, topic));
   Writer writer(cluster, topic);
   const std::array headers{record::HeaderView{copy_header, as_bytes(std::string_view("1"))}};

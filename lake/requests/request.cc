@@ -13,6 +13,7 @@
 #include "common/text/strings.h"
 #include "lake/requests/exact_numbers.h"
 #include "lake/requests/json_tree.h"
+#include "lake/requests/versions.h"
 
 namespace edgelog::lake {
 namespace {
@@ -132,7 +133,7 @@ std::optional<Request> decode_request(std::string_view key, std::string_view val
   JsonTree tree;
   const auto root = tree.object(value);
   const std::int64_t version = tree.integer(root, "version");
-  if (version < 1 || version > undo_version || key.empty() || key.size() > 64 || !text::from_hex(key))
+  if (version < 1 || version > everywhere_version || key.empty() || key.size() > 64 || !text::from_hex(key))
     return std::nullopt;
   Request request{std::string(key), std::string(tree.text(root, "topic")), std::string(tree.text(root, "salt")), {}};
   request.version = static_cast<int>(version);

@@ -6,6 +6,7 @@
 #include "common/io/loop.h"
 #include "common/text/iso8601.h"
 #include "common/text/job_warning.h"
+#include "lake/requests/versions.h"
 #include "lake/rows/fixed_columns.h"
 #include "lake/writer/topic_copy.h"
 
@@ -21,6 +22,13 @@ bool asks_again(const Request& later, const Request& earlier) {
     });
   };
   return later.topic == earlier.topic && std::ranges::all_of(later.conditions, is_in_earlier);
+}
+
+// `edgelog lake erase` spares a later topic of the name, where its reach has no ends.
+Reach with_late_events(Reach reach, const Request& request) {
+  if (request.version == everywhere_version || (request.version == late_version && !reach.ends.empty()))
+    reach.arrived_by = request.made;
+  return reach;
 }
 
 }  // namespace
@@ -106,7 +114,7 @@ Status TopicCopy::obey_requests() {
     const auto reach = needs_reach ? reach_of(request) : Result<Reach>(Reach{});
     if (!reach) return reach.error();
     if (!around_.going_on()) return stopping();
-    erasures.push_back({request, *reach});
+    erasures.push_back({request, with_late_events(*reach, request)});
     has_unpurged_erasure_ = has_unpurged_erasure_ || (is_new && has_rows);
   }
   return table_->obey(std::move(erasures), io::wall_now());

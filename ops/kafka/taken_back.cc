@@ -3,6 +3,7 @@
 #include <mutex>
 
 #include "common/uplink/imported.h"
+#include "ops/kafka/places.h"
 
 namespace edgelog::ops {
 namespace {
@@ -30,7 +31,15 @@ struct TakenBack::List {
     return Ok{};
   }
 
+  // Most readers read edgelog's own topics, and never need it.
+  PlaceList& places() {
+    std::call_once(has_places, [this] { place_list = PlaceList::of(login); });
+    return *place_list;
+  }
+
   const ClusterOptions login;
+  std::once_flag has_places;
+  std::shared_ptr<PlaceList> place_list;
   std::mutex mutex;  // allow: mutex, because the threads of an ad hoc query share the list
   bool is_read = false;
   std::set<ProducerId> imports = {};  // Nothing changes it once it is read.
@@ -38,15 +47,24 @@ struct TakenBack::List {
 
 TakenBack::TakenBack(const ClusterOptions& login) : list_(std::make_shared<List>(login)) {}
 
-Result<bool> TakenBack::may_have(std::string_view, const RecordBounds& bounds) const {
-  if (!list_ || !may_include_import(bounds.producers)) return false;
-  TRY(list_->read_once());
-  const auto next = list_->imports.lower_bound(ProducerId{bounds.producers.first});
-  return next != list_->imports.end() && next->value() <= bounds.producers.second;
+Result<bool> TakenBack::may_have(std::string_view topic, const RecordBounds& bounds) const {
+  if (!list_) return false;
+  bool has_import = false;
+  if (may_include_import(bounds.producers)) {
+    TRY(list_->read_once());
+    const auto next = list_->imports.lower_bound(ProducerId{bounds.producers.first});
+    has_import = next != list_->imports.end() && next->value() <= bounds.producers.second;
+  }
+  if (!may_have_erased_events(topic)) return has_import;
+  const auto has_place = list_->places().has_within(topic, bounds.partitions, bounds.offsets);
+  TRY(has_place);
+  return has_import || *has_place;
 }
 
-bool TakenBack::has(std::string_view, const RecordPlace& place) const {
-  return list_->imports.contains(place.producer);
+// Only an import's record proves that may_have() has read the imports.
+bool TakenBack::has(std::string_view topic, const RecordPlace& place) const {
+  if (uplink::is_import_producer_id(place.producer) && list_->imports.contains(place.producer)) return true;
+  return list_->places().has(topic, {place.partition.value(), place.offset, place.time_ms});
 }
 
 }  // namespace edgelog::ops

@@ -74,7 +74,7 @@ class History(UnionTest):
         until(lambda: 'oldest_ms' not in self.offer(self.lake), 'the table is announced as empty')
         self.assertEqual(self.count(), (0, ''))
 
-        self.world.produce('climate', readings([5], timestamp=LAST_YEAR_MS))
+        self.world.produce('climate', readings([5], timestamp=LAST_YEAR_MS, key='north/attic'))
         self.lake.await_offer('climate')
         self.world.trim('climate')
         self.lose(self.lake)

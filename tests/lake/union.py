@@ -106,7 +106,7 @@ class World(Estate):
         self.add_user('watch', 'watch', '--topics', '*')
         for site in ('north', 'south'):
             self.add_user(site, 'viewer', '--sites', site, '--topics', '*')
-        self.start(
+        self.watch = self.start(
             'watch',
             self.bin / 'edgelog',
             'watch',

@@ -209,7 +209,7 @@ class Erasing(LakeTest):
         self.assertIn("passes the topic's retention by 20", said)
         self.assertIn('still in the column device of 1 row', said)
         self.assertRegex(said, r'list of devices .*latest values.*`edgelog device forget SITE/DEVICE`')
-        self.assertRegex(said, r'Past alarms .*their events.*--retention.*Mail, chat and webhooks keep')
+        self.assertRegex(said, r'Past alarms .*their events.*Mail, chat and webhooks keep')
         self.assertNotIn('edgelog.outcomes', said)
         self.assertEqual(self.total('doors'), 20)
         self.assertEqual(self.edgelog('topic', 'create', 'edgelog.outcomes').returncode, 0)
@@ -270,21 +270,16 @@ class Erasing(LakeTest):
         self.assertEqual(self.values('doors'), [8])
 
     @pytest.mark.full
-    def test_earlier_events_that_arrive_after_a_request_are_reported_until_it_is_repeated(self):
+    def test_earlier_events_that_arrive_after_a_request_are_dropped(self):
         self.world.create('doors', **{'retention.ms': '-1'})
-        earlier = {'key': 'ams/front', 'value': '{"person":"p1"}', 'timestamp': 1_767_225_600_000}
+        earlier = {'key': 'ams/front', 'value': '{"n":0,"person":"p1"}', 'timestamp': 1_767_225_600_000}
         self.send('doors', [earlier])
         worker = self.worker('doors')
         self.await_rows('doors', 1)
         self.erase('--where', 'person=p1')
-        self.send('doors', [earlier])
+        self.send('doors', [earlier, {'key': 'ams/front', 'value': '{"n":1,"person":"p1"}'}])  # The card has another holder.
         self.await_rows('doors', 1)
-        worker.process.stop()
-        worker.start()
-        self.await_state(worker, 'running', 'warning: table doors has got earlier events')
-        self.assertIn('Erased 1 row', self.erase('--where', 'person=p1'))
-        self.send('doors', [{'value': earlier['value']}])  # The card has another holder.
-        self.await_rows('doors', 1)
+        self.assertEqual(self.values('doors'), [1])
         self.world.expect(lambda: worker.reason('test'), '')
 
     @pytest.mark.full

@@ -184,6 +184,32 @@ class WithLake(Nights):
         self.assertIn('1 new file', self.back_up())
         self.assertNotIn('not the whole lake', self.edgelog('status').stdout)
 
+    @pytest.mark.full
+    def test_the_copy_obeys_an_erasure_without_room_for_another_table(self):
+        self.disk, other = self.folder / 'small', self.disk
+        self.disk.mkdir()
+        if subprocess.run(['mount', '-t', 'tmpfs', '-o', 'size=64m', 'disk', self.disk], capture_output=True).returncode:
+            self.skipTest('it needs the right to mount a small disk')
+        self.addCleanup(subprocess.run, ['umount', '-l', self.disk])
+        self.settings.write_text(self.settings.read_text().replace(str(other), str(self.disk)))
+        self.send(
+            'doors',
+            [{'key': f'site{n % 3}/door', 'value': json.dumps({'n': n, 'note': os.urandom(4000).hex()})} for n in range(3, 1000)],
+        )
+        self.await_rows('doors', 1000)
+        self.assertEqual(self.edgelog('topic', 'set', 'doors', '--retention', '1s', '--yes').returncode, 0)
+        harness.until(lambda: not self.world.read('doors'), 'the log is empty', 90, pause=0.3)
+        self.back_up()
+        self.lake_command(self.writer, 'erase', 'doors', '--where', 'site=site1', '--yes')
+        kept = self.values('doors')
+        with (self.disk / 'other').open('wb') as filler:
+            os.posix_fallocate(filler.fileno(), 0, shutil.disk_usage(self.disk).free - (2 << 20))
+        self.assertNotIn('NOT up to date', self.back_up())
+        self.writer.process.stop()
+        shutil.rmtree(self.lake)
+        self.restore()
+        self.assertEqual((self.values('doors'), len(kept)), (kept, 667))
+
     def test_one_runs_key_does_not_lock_the_lake_of_plain_nightly_backups(self):
         plain, key, _ = self.settings.read_text().rsplit('"', 2)
         self.settings.write_text(plain.removesuffix('encrypt_to = ['))

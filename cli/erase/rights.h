@@ -1,0 +1,14 @@
+#pragma once
+// A short value can be guessed from its hash, so only those who make or obey requests to erase may read them. A Deny
+// rule keeps the wildcards of all other logins away from that topic, on Apache Kafka too.
+#include "ops/kafka/users.h"
+
+namespace edgelog::ops::erasing {
+
+// Adds that rule to the change, or removes it, by the rights that the login will have.
+void keep_requests_private(UserChange& change);
+bool is_request_denial(const Right& right);
+// Gives each login that rule, and the right to read the places. It may be repeated.
+Status prepare_logins(Cluster& cluster);
+
+}  // namespace edgelog::ops::erasing

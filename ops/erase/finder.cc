@@ -1,0 +1,228 @@
+#include "ops/erase/finder.h"
+
+#include <algorithm>
+#include <numeric>
+
+#include "common/text/base64.h"
+#include "common/text/strings.h"
+#include "common/uplink/names.h"
+#include "lake/reader/archive_state.h"
+#include "lake/rows/fixed_columns.h"
+#include "lake/scan/record_maker.h"
+#include "ops/kafka/topics.h"
+#include "ops/model/losses.h"
+#include "ops/model/object.h"
+
+namespace edgelog::ops::erasing {
+namespace {
+
+// The event in a dead letter (docs/internals/formats.md). A message that a mapping has refused has no topic yet.
+struct Refused {
+  std::string topic, key, value;
+};
+
+Refused refused_in(const std::string& letters, const EventView& letter, json::Reader& reader) {
+  Refused refused{std::string(letter.header("__connect.errors.topic")), std::string(letter.key()),
+                  std::string(letter.value())};
+  if (letters != uplink::dead_letter_topic) return refused;
+  const Object told = Object::parse(reader, letter.value());
+  const auto whole = [&](const char* name) { return told.text(name, json::Object::no_limit); };
+  if (told.has("query")) return {told.text("topic"), whole("key"), whole("value")};
+  if (told.has("payload")) refused.value = whole("payload");
+  if (told.has("payload_base64")) refused.value = text::from_base64(whole("payload_base64")).value_or("");
+  return refused;
+}
+
+Reader unfiltered_reader(Cluster& cluster) {
+  Reader reader(cluster, Reader::Isolation::uncommitted);
+  reader.share(TakenBack());
+  return reader;
+}
+
+Result<bool> has_landmark(Cluster& cluster, const std::string& topic, const Range& log,
+                          const lake::Landmark& landmark) {
+  if (landmark.offset < log.from || landmark.offset >= log.to) return false;
+  bool is_same = false;
+  const Reader::Visit compare = [&](const EventView& event) {
+    is_same = static_cast<std::uint32_t>(lake::record_hash(event.time_ms, event.key(), event.value())) == landmark.hash;
+    return true;
+  };
+  Reader reader = unfiltered_reader(cluster);
+  for (Range range{log.partition, landmark.offset, landmark.offset + 1}; range.size() > 0;)
+    TRY(reader.read_retrying(topic, range, compare));
+  return is_same;
+}
+
+Result<lake::Reach> reach_of(Cluster& cluster, const lake::Request& request, const std::vector<Range>& log) {
+  lake::Reach reach{.ends = std::vector<std::int64_t>(request.ends.size()), .arrived_by = request.made};
+  for (const auto& [partition, landmark] : request.last_records) {
+    const auto index = static_cast<std::size_t>(partition);
+    if (index >= std::min(log.size(), request.ends.size())) continue;
+    const auto is_same = has_landmark(cluster, request.topic, log[index], landmark);
+    TRY(is_same);
+    if (*is_same) reach.ends[index] = request.ends[index];
+  }
+  return reach;
+}
+
+std::vector<RecordPlace> places_of_rows(const lake::Rows& rows) {
+  std::vector<RecordPlace> places;
+  places.reserve(rows.count);
+  for (std::size_t row = 0; row < rows.count; ++row)
+    places.push_back({PartitionIndex{static_cast<std::int32_t>(rows.cell(lake::fixed::partition, row).value_or(0))},
+                      rows.cell(lake::fixed::offset, row).value_or(0),
+                      rows.cell(lake::fixed::arrival_time, row).value_or(-1000) / 1000});
+  return places;
+}
+
+}  // namespace
+
+// An undone import is hidden by its producer, and needs no places.
+std::vector<lake::Request> requests_for(const std::string& topic, const std::vector<lake::Request>& all) {
+  std::vector<lake::Request> requests;
+  for (const lake::Request& request : all)
+    if (request.version != lake::undo_version && (request.topic == topic || is_dead_letter_topic(topic)))
+      requests.push_back(request);
+  return requests;
+}
+
+Result<std::vector<lake::Erasure>> with_reach_in_log(Cluster& cluster, const std::string& topic,
+                                                     const std::vector<lake::Request>& requests) {
+  const auto log = whole_log(cluster, topic);
+  TRY(log);
+  std::vector<lake::Erasure> erasures;
+  for (const lake::Request& request : requests) {
+    const auto reach = reach_of(cluster, request, request.topic == topic ? *log : std::vector<Range>());
+    TRY(reach);
+    erasures.push_back({request, *reach});
+  }
+  return erasures;
+}
+
+Result<std::vector<Range>> whole_log(Cluster& cluster, const std::string& topic) {
+  std::vector<Range> ranges;
+  TRY(cluster.retrying([&]() -> Status {
+    const auto found = cluster.topic(topic);
+    TRY(found);
+    std::vector<Topic> topics{*found};
+    add_offsets(cluster, topics);
+    ranges.clear();
+    for (const Partition& partition : topics[0].partitions) {
+      if (partition.events() < 0) return Error{Code::timeout, "a partition of " + topic + " is offline"};
+      ranges.push_back({partition.index, partition.start, partition.end});
+    }
+    return Ok{};
+  }));
+  return ranges;
+}
+
+Finder::Finder(const ClusterOptions& login, std::string topic, const std::vector<lake::Erasure>& erasures)
+    : topic_(std::move(topic)), erasures_(erasures), taken_back_(login) {}
+
+// Letters of topics without a request share one origin, so that there are no more origins than requests.
+Finder::Origin& Finder::origin_named(const std::string& topic) {
+  const auto is_for = [](const std::string& name) {
+    return [&name](const lake::Erasure& erasure) { return erasure.request.topic == name; };
+  };
+  const std::string& name = topic.empty() || std::ranges::any_of(erasures_, is_for(topic)) ? topic : topic_;
+  if (const auto found = origins_.find(name); found != origins_.end()) return found->second;
+  Origin origin{{}, lake::Schema(lake::fixed_columns(), {})};
+  for (const lake::Erasure& erasure : erasures_)
+    if (name.empty() || is_for(name)(erasure) || is_for(topic_)(erasure)) origin.erasures.push_back(erasure);
+  return origins_.emplace(name, std::move(origin)).first->second;
+}
+
+void Finder::add(const EventView& record) {
+  std::vector<lake::EventHeader> headers;
+  record::HeaderReader reader(record.record);
+  for (record::HeaderView header; reader.next(header);)
+    headers.push_back({header.key, header.value ? std::optional(as_text(*header.value)) : std::nullopt});
+  lake::Event event{record.partition.value(), record.offset, record.time_ms, {}, {}, headers};
+  if (record.record.key) event.key = record.key();
+  if (record.record.value) event.value = record.value();
+  Refused refused{topic_, {}, {}};
+  if (is_dead_letter_topic(topic_)) {
+    refused = refused_in(topic_, record, json_);
+    event.key = refused.key;
+    event.value = refused.value;
+  }
+  Origin& origin = origin_named(refused.topic);
+  const auto result = record.from_agent ? std::nullopt : lake::result_in(event);
+  maker_.add(event, origin.schema, origin.rows, result ? &*result : nullptr);
+  origin.places.push_back({record.partition, record.offset, record.time_ms, record.producer});
+}
+
+Status Finder::judge(lake::Eraser& eraser, const lake::Columns& columns, const lake::Rows& rows,
+                     const std::vector<RecordPlace>& places) {
+  constexpr std::size_t keys_max = 5, fields_max = 10'000;
+  found_.searched += std::ssize(places);
+  for (const lake::Column& column : columns)
+    if (found_.fields.size() < fields_max)
+      found_.fields.insert({text::lower_case(column.name), text::lower_case(column.field)});
+  const std::vector<lake::Eraser::Match> matches = eraser.find(columns, rows);
+  for (std::size_t row = 0; row < rows.count; ++row) {
+    if (matches[row] == lake::Eraser::Match::none) continue;
+    const auto& [partition, offset, time_ms, producer] = places[row];
+    const auto may_be_hidden = taken_back_.may_have(
+        topic_, {{partition.value(), partition.value()}, {offset, offset}, {producer.value(), producer.value()}});
+    TRY(may_be_hidden);
+    const bool is_named = matches[row] == lake::Eraser::Match::named;
+    found_.named += is_named ? 1 : 0;
+    if (*may_be_hidden && taken_back_.has(topic_, places[row])) continue;
+    found_.loose += is_named ? 0 : 1;
+    if (!is_named) continue;
+    found_.shown.insert({partition.value(), offset, time_ms});
+    const std::string key = lake::key_of(rows, row);
+    if (found_.keys.size() < keys_max && std::ranges::count(found_.keys, key) == 0) found_.keys.push_back(key);
+  }
+  return Ok{};
+}
+
+Status Finder::judge_waiting() {
+  for (auto& [name, origin] : std::exchange(origins_, {})) {
+    lake::Eraser eraser(std::move(origin.erasures));
+    TRY(judge(eraser, origin.schema.columns(), origin.rows, origin.places));
+  }
+  return Ok{};
+}
+
+Status Finder::search_log(Cluster& cluster, std::vector<Range>& ranges, const std::function<bool()>& goes_on) {
+  Reader reader = unfiltered_reader(cluster);
+  const Reader::Visit visit = [this](const EventView& record) {
+    add(record);
+    return true;
+  };
+  for (Range& range : ranges)
+    while (range.size() > 0 && goes_on()) {
+      TRY(reader.read_retrying(topic_, range, visit));
+      TRY(judge_waiting());
+    }
+  return Ok{};
+}
+
+Status Finder::search_late_rows(Cluster& cluster) {
+  const auto archive = Archive::open(cluster, topic_, {}, Prefer::lake);
+  TRY(archive);
+  const auto& table = archive->state().table;
+  if (!table && archive->missing()) return Error{Code::timeout, "the lake of " + topic_ + " does not answer"};
+  const auto has_late_rows = [&](const lake::Erasure& erasure) {
+    const auto& erased = table->metadata.progress.erased;
+    return erased.contains(erasure.request.id) && erased.at(erasure.request.id).missed_at_ms > 0;
+  };
+  if (!table || std::ranges::none_of(erasures_, has_late_rows)) return Ok{};
+  std::vector<std::size_t> columns(archive->columns().size());
+  std::iota(columns.begin(), columns.end(), 0);
+  lake::Eraser eraser(erasures_);
+  for (const lake::DataFile& file : archive->files()) {
+    const auto pieces = archive->pieces(file);
+    TRY(pieces);
+    for (const lake::Piece& piece : *pieces) {
+      const auto rows = archive->read(piece, columns);
+      TRY(rows);
+      TRY(judge(eraser, archive->columns(), *rows, places_of_rows(*rows)));
+    }
+  }
+  return Ok{};
+}
+
+}  // namespace edgelog::ops::erasing

@@ -1,0 +1,66 @@
+#pragma once
+// Finds the records that requests to erase name, by the lake's own rules, and gives their places. A dead letter counts
+// as the event that it holds. One thread.
+//
+//   Finder finder(topic, erasures);
+//   TRY(finder.search_log(cluster, ranges));
+//   TRY(list_erased_places(cluster, topic, finder.found().shown));
+#include "lake/rows/eraser.h"
+#include "lake/rows/row_maker.h"
+#include "ops/kafka/places.h"
+#include "ops/kafka/reader.h"
+
+namespace edgelog::ops::erasing {
+
+struct Found {
+  ErasedPlaces shown = {};             // of the named records that readers do not hide yet
+  std::int64_t named = 0;              // with those that they hide
+  std::int64_t loose = 0;              // They have the value in another place, and stay.
+  std::int64_t searched = 0;           // records or rows
+  std::set<std::string> fields = {};   // that any of them has, in lower case
+  std::vector<std::string> keys = {};  // of the first few in `shown`
+};
+
+// The requests that can name records of this topic.
+std::vector<lake::Request> requests_for(const std::string& topic, const std::vector<lake::Request>& all);
+// A request covers what arrived before it. It also covers the offsets below its ends, whose clock may have been wrong,
+// where the log still has its last record.
+Result<std::vector<lake::Erasure>> with_reach_in_log(Cluster& cluster, const std::string& topic,
+                                                     const std::vector<lake::Request>& requests);
+// Each partition up to its high watermark, since an open transaction may hold back events from before a request.
+Result<std::vector<Range>> whole_log(Cluster& cluster, const std::string& topic);
+
+class Finder {
+ public:
+  Finder(const ClusterOptions& login, std::string topic, const std::vector<lake::Erasure>& erasures);
+
+  // Moves each range's start behind what it has searched. It stops early if `goes_on` returns false.
+  Status search_log(Cluster& cluster, std::vector<Range>& ranges, const std::function<bool()>& goes_on);
+  // Searches the topic's table through its catalog, if the lake says that it has kept late rows of a request.
+  Status search_late_rows(Cluster& cluster);
+  const Found& found() const { return found_; }
+
+ private:
+  // The records that came from one topic, and wait to be judged.
+  struct Origin {
+    std::vector<lake::Erasure> erasures;
+    lake::Schema schema;
+    lake::Rows rows = {};
+    std::vector<RecordPlace> places = {};
+  };
+  void add(const EventView& record);
+  Origin& origin_named(const std::string& topic);
+  Status judge_waiting();
+  Status judge(lake::Eraser& eraser, const lake::Columns& columns, const lake::Rows& rows,
+               const std::vector<RecordPlace>& places);
+
+  const std::string topic_;
+  const std::vector<lake::Erasure> erasures_;
+  const TakenBack taken_back_;
+  std::map<std::string, Origin> origins_;
+  lake::RowMaker maker_;
+  json::Reader json_;
+  Found found_;
+};
+
+}  // namespace edgelog::ops::erasing

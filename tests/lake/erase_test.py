@@ -1,0 +1,151 @@
+"""`edgelog erase` takes a person from each of edgelog's readers, with or without a lake, and nobody else."""
+
+import json
+import time
+
+import pytest
+from procs import write_text
+
+from tests.lake.union_test import DAY_MS, UnionTest
+from tests.support.harness import until
+
+EARLIER_MS = int(time.time() * 1000) - DAY_MS
+REQUESTS = 'edgelog.connect.erasures'
+
+
+def entries(cards, first=0, **more):
+    return [{'key': 'north/hall', 'value': json.dumps({'n': first + i, 'card': card}), **more} for i, card in enumerate(cards)]
+
+
+class Erase(UnionTest):
+    def erase(self, *words):
+        return self.world.edgelog('erase', 'climate', *words, '--yes')
+
+    def consumed(self, topic='climate'):
+        return [json.loads(line) for line in self.world.edgelog('consume', topic, '--values').splitlines()]
+
+    def assert_readers_find(self, numbers):
+        self.assert_questions_find(numbers)
+        self.assertEqual(self.numbers(), numbers)
+
+    def test_a_list_of_cards_leaves_a_topic_without_a_lake_and_a_second_run_changes_nothing(self):
+        world = self.world
+        world.produce('climate', entries(['Zq-17', 'Zq-170', 'Zq-18', 'Zq-19']))
+        world.produce('climate', [{'key': 'north/hall', 'value': '{"n":4,"note":"found Zq-17"}'}])
+        self.assertEqual(self.numbers(), [0, 1, 2, 3, 4])
+        cards = ['--field', 'card', '--values-file', write_text(self.folder / 'cards.txt', '\ufeffZq-17\r\n\r\nZq-18\r\n')]
+        self.assertIn('would lose 2 of 5 events', world.edgelog('erase', 'climate', *cards, '--dry-run'))
+        self.assertNotEqual(world.run('erase', 'climate', *cards).returncode, 0)
+        mistyped = world.run('erase', 'climate', '--where', 'crad=Zq-17', '--yes')
+        self.assertEqual((mistyped.returncode, 'has the field crad' in mistyped.stderr), (2, True), mistyped.stderr)
+        self.assertEqual((len(self.consumed()), self.consumed(REQUESTS)), (5, []))
+
+        said = self.erase(*cards)
+        self.assertIn('Erased 2 events of climate', said)
+        self.assertRegex(said, r'2 hidden events in the log of climate.*after 20\d\d-')
+        self.assertRegex(said, r'1 event of climate with the value in another field.*--anywhere')
+        self.assert_readers_find([1, 3, 4])
+        self.assertEqual([event['n'] for event in self.consumed()], [1, 3, 4])
+        places = self.consumed('edgelog.undone')
+        self.assertIn('nothing to erase', self.erase(*cards))
+        self.assertEqual((self.consumed('edgelog.undone'), self.numbers()), (places, [1, 3, 4]))
+        self.assertNotIn('Zq-1', repr([places, self.consumed(REQUESTS), world.trail()]))
+        world.await_entry(action='erase', topic='climate', detail='edgelog erase finished')
+
+    def test_a_late_event_leaves_the_lake_and_the_readers_but_the_next_holder_stays(self):
+        world = self.world
+        lake = self.archive(entries(['A', 'B'], timestamp=EARLIER_MS))
+        world.produce('climate', entries(['A', 'B'], 2))
+        lake.catch_up('climate')
+        self.assertIn(
+            'Erased 2 rows of climate from the lake years.', self.erase('--where', 'card=A', '--worker-config', lake.file)
+        )
+        self.assert_readers_find([1, 3])
+        world.produce('climate', entries(['A', 'B'], 4, timestamp=EARLIER_MS) + entries(['A'], 6))
+        until(lambda: self.numbers() == [1, 3, 5, 6], self.numbers)
+        lake.catch_up('climate')
+        self.assert_readers_find([1, 3, 5, 6])
+        stored = world.edgelog(
+            'lake', 'erase', 'climate', '--where', 'card=A', '--dry-run', '--json', '--worker-config', lake.file
+        )
+        self.assertEqual(json.loads(stored)['rows'], 1)
+
+    def test_dead_letters_go_too_and_ordinary_readers_get_no_hash(self):
+        world = self.world
+        world.add_user('bi', 'reader', '--topics', '*')
+        world.produce('climate', entries(['A']))
+        letters = [
+            {'agent': 'north', 'payload': '{"card":"A"}'},
+            {'agent': 'north', 'payload': '{"card":"B","grade":"A"}'},
+            {'query': 'q', 'topic': 'climate', 'key': 'north/hall', 'value': '{"card":"A"}'},
+            {'query': 'q', 'topic': 'doors', 'key': 'north/hall', 'value': '{"card":"A"}'},
+        ]
+        world.edgelog('topic', 'create', 'edgelog.dead-letters', '--partitions', '1', '--if-absent')
+        world.produce('edgelog.dead-letters', [{'key': 'north/hall', 'value': json.dumps(one)} for one in letters])
+        self.assertIn('Erased 2 events of edgelog.dead-letters', self.erase('--where', 'card=A'))
+        self.assertEqual(self.consumed('edgelog.dead-letters'), letters[1::2])
+        world.add_user('later', 'reader', '--topics', '*')
+        for user in ('bi', 'later', 'console', 'watch'):
+            read = world.run('consume', REQUESTS, EDGELOG_KAFKA_CONFIG=str(world.log.config(user)))
+            self.assertEqual('hash' in read.stdout, user == 'watch', user)
+        self.assertEqual(world.edgelog('consume', 'climate', user='bi'), '')
+
+    def test_a_tenants_device_leaves_the_list_and_the_neighbour_stays(self):
+        world = self.world
+        world.start_gateway(['north'])
+        world.start_agent('north')
+        world.send('north', *({'stream': 'climate', 'device': flat, 'n': n} for n, flat in enumerate(['flat-2', 'flat-20'])))
+
+        def listed():
+            return world.run('device', 'list', '--names').stdout.split()
+
+        until(lambda: listed() == ['north/flat-2', 'north/flat-20'], listed)
+        self.assertIn('Removed 1 key from the list of devices', self.erase('--where', 'key=north/flat-2'))
+        self.assertEqual((listed(), self.numbers()), (['north/flat-20'], [1]))
+
+    @pytest.mark.full
+    def test_a_repeated_request_hides_the_events_of_a_restored_log(self):
+        world = self.world
+        world.produce('climate', entries(['A', 'B']))
+        backup = world.back_up()
+        self.erase('--where', 'card=A')
+        saved = write_text(self.folder / 'erasures.jsonl', world.edgelog('lake', 'erasures', '--json'))
+        world.restore(backup)
+        self.assertEqual([event['n'] for event in self.consumed()], [0, 1])
+        world.edgelog('lake', 'erasures', '--repeat', saved, '--yes')
+        until(lambda: [event['n'] for event in self.consumed()] == [1], self.consumed)
+
+    @pytest.mark.full
+    def test_a_request_of_an_earlier_version_deletes_no_late_row_but_hides_it(self):
+        world = self.world
+        lake = self.archive(entries(['B'], timestamp=EARLIER_MS))
+        world.edgelog('erase', 'doors', '--where', 'card=A', '--yes')
+        [request] = [one for one in self.consumed(REQUESTS) if 'conditions' in one]
+        earlier = request | {'version': 2, 'topic': 'climate', 'ends': [1]}
+        world.watch.stop()
+        world.produce(REQUESTS, [{'key': '09', 'value': json.dumps(earlier)}])
+        until(lambda: '09/years' in world.edgelog('consume', REQUESTS), 'the lake obeys')
+        world.produce('climate', entries(['A', 'B'], 1, timestamp=EARLIER_MS))
+        lake.catch_up('climate')
+        world.trim('climate')
+        self.assert_readers_find([0, 1, 2])
+        world.watch.start()
+        until(lambda: self.numbers() == [0, 2], self.numbers)
+        self.assert_readers_find([0, 2])
+        stored = world.edgelog(
+            'lake', 'erase', 'climate', '--where', 'card=A', '--dry-run', '--json', '--worker-config', lake.file
+        )
+        self.assertEqual(json.loads(stored)['rows'], 1)
+
+    def test_losses_lists_the_dead_letters_of_its_site_and_period(self):
+        world = self.world
+        world.start_gateway(['north'])
+        world.start_agent('north')
+        until(lambda: world.run('losses', '--site', 'north').returncode == 0, 'the site is known')
+        letter = json.dumps({'agent': 'north', 'reason': 'no_rule', 'input': 'gate'})
+        places = [('north/front', {}), ('north', {}), ('northwest/front', {}), ('north/front', {'timestamp': EARLIER_MS})]
+        world.edgelog('topic', 'create', 'edgelog.dead-letters', '--partitions', '1', '--if-absent')
+        world.produce('edgelog.dead-letters', [{'key': key, 'value': letter, **more} for key, more in places])
+        answer = json.loads(world.edgelog('losses', '--site', 'north', '--from', '1h', '--json'))
+        refused = [(one['subject'], one['events']) for one in answer['periods'] if one['reason'] == 'dead_letters']
+        self.assertEqual((answer['state'], refused), ('lost', [('gate', 2)]))
