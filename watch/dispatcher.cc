@@ -141,6 +141,12 @@ void Dispatcher::collect(Journal& journal, Channel channel) {
   }
 }
 
+void Dispatcher::Line::note_no_news(Journal& journal, const Audience& audience, Part part) {
+  if (unmarked.empty()) journal.mark_sent(audience, journal.last_id(), part);
+  brief = false;
+  failure.clear();  // nothing waits for it any more, so no success would clear this
+}
+
 void Dispatcher::send_news_to(const Destination& destination, Journal& journal, Channel channel) {
   Line& line = line_of(destination, channel);
   const Audience& audience = destination.audience;
@@ -149,7 +155,7 @@ void Dispatcher::send_news_to(const Destination& destination, Journal& journal, 
   // nothing collects that danger's answer.
   if (audience.people && channel != Channel::outage && line_of(destination, Channel::dangers).sending.valid()) return;
   const Part part = part_on(channel);
-  News news = journal.news_for(audience, part, line.unmarked.empty() ? 0 : line.unmarked.back().last_id);
+  News news = journal.news_for(audience, part, line.last_unmarked_id());
   if (audience.people) news.first_dangers = line.allowance.first_dangers_in(news, steady_now_ms());
   if (news.first_dangers.empty() && !line.allowance.has_room(steady_now_ms())) return;
   const bool keeps_state = destination.format == Format::alertmanager;
@@ -162,11 +168,7 @@ void Dispatcher::send_news_to(const Destination& destination, Journal& journal, 
     line.ends.add_to(news, steady_now_ms());
     line.repost_at = io::boottime_now() + repost_period;
   }
-  if (news.empty()) {
-    if (line.unmarked.empty()) journal.mark_sent(audience, journal.last_id(), part);
-    line.brief = false;
-    return line.failure.clear();  // nothing waits for it any more, so no success would clear this
-  }
+  if (news.empty()) return line.note_no_news(journal, audience, part);
   const Sender sender = config_.sender();
   News told = keeps_state ? news : News{};
   Message message = carries_alarms(channel) ? alarm_message(std::move(news), sender, audience)

@@ -62,6 +62,9 @@ class Dispatcher {
     Instant free_at{}, repost_at{};
     Allowance allowance;
     Allowance::Sites danger_sites;  // of the message that is on its way
+
+    std::int64_t last_unmarked_id() const { return unmarked.empty() ? 0 : unmarked.back().last_id; }
+    void note_no_news(Journal& journal, const Audience& audience, Part part);
   };
 
   Line& line_of(const Destination& destination, Channel channel) { return lines_[{destination.audience.id, channel}]; }

@@ -39,6 +39,19 @@ bool shares_a_topic(const broker::Controller& one, const broker::Controller& oth
   });
 }
 
+// Returns the users that have lost a record.
+std::set<std::string> drop_revoked(restore::Plan& plan, const Inventory& present) {
+  std::set<std::string> users;
+  for (const auto& [key, value] : std::map(plan.metadata.records)) {
+    const auto user = restore::user_of_record(key, Bytes(value));
+    if (!user) continue;
+    if (const auto now = present.users.find(*user); now != present.users.end() && now->second.contains(key)) continue;
+    ASSERT(plan.metadata.add(key, std::nullopt));
+    users.insert(*user);
+  }
+  return users;
+}
+
 std::string names_line(const char* heading, const std::set<std::string>& names) {
   return heading + ops::joined(std::vector(names.begin(), names.end()));
 }
@@ -57,16 +70,10 @@ std::optional<WallMillis> start_of_later_logins(const PresentLog& present, const
 }
 
 std::vector<std::string> keep_later_logins(restore::Plan& plan, const Inventory& present, WallMillis since) {
-  std::set<std::string> removed, changed;
   const std::map<Buffer, Buffer> saved = plan.metadata.records;
-  for (const auto& [key, value] : saved) {
-    const auto user = restore::user_of_record(key, Bytes(value));
-    if (!user) continue;
-    const auto now = present.users.find(*user);
-    if (now != present.users.end() && now->second.contains(key)) continue;
-    ASSERT(plan.metadata.add(key, std::nullopt));
-    (now == present.users.end() ? removed : changed).insert(*user);
-  }
+  std::set<std::string> removed, changed;
+  for (const std::string& user : drop_revoked(plan, present))
+    (present.users.contains(user) ? changed : removed).insert(user);
   for (const auto& [user, records] : present.users)
     for (const auto& [key, value] : records) {
       const auto before = saved.find(key);

@@ -267,6 +267,12 @@ Status Restoration::stage() {
   return Ok{};
 }
 
+std::vector<std::string> Restoration::plan_later_logins() {
+  if (present_) later_logins_ = start_of_later_logins(*present_, options_.data, plan_, is_paused(options_.root));
+  if (!later_logins_) return {};
+  return keep_later_logins(plan_, present_->inventory(), *later_logins_);
+}
+
 // The files go with the log's users, or the services could not log in.
 void Restoration::keep_later_secrets() {
   if (!later_logins_) {
@@ -296,9 +302,7 @@ Status Restoration::build_log(const Path& staging) {
     if (!plan_.conflicts.empty())
       return Error{Code::io, "the bucket has changed since the check; run the restore again"};
   }
-  if (present_) later_logins_ = start_of_later_logins(*present_, options_.data, plan_, is_paused(options_.root));
-  const auto kept =
-      later_logins_ ? keep_later_logins(plan_, present_->inventory(), *later_logins_) : std::vector<std::string>();
+  const std::vector<std::string> kept = plan_later_logins();
   io::Loop loop;
   auto disk = io::PosixDisk::open(staging, [&loop](std::function<void()> work) { loop.post(std::move(work)); });
   if (!disk) return std::move(disk).error();

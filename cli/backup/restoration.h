@@ -71,6 +71,7 @@ class Restoration {
   Status leave_cluster(const Path& staging) const;
   Status stage();
   Status build_log(const Path& staging);
+  std::vector<std::string> plan_later_logins();
   void keep_later_secrets();
   void pause();
   Status swap_in();

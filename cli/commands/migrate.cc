@@ -53,6 +53,13 @@ std::string counts_text(const migrating::SettingsCopy::Counts& counts) {
   return joined(parts);
 }
 
+void report_compaction(const std::vector<std::string>& topics, bool is_dry_run, Lines& lines) {
+  if (topics.empty()) return;
+  lines.push_back(
+      fmt::format("{} these topics of the new cluster compacted, or retention would delete their settings: {}.",
+                  is_dry_run ? "Would make" : "Made", joined(topics)));
+}
+
 Status report_settings(Call& call, Cluster& to, Lines& lines) {
   const bool is_dry_run = call.has("dry-run");
   const auto copy = migrating::SettingsCopy::plan(call.cluster(), to);
@@ -72,10 +79,7 @@ Status report_settings(Call& call, Cluster& to, Lines& lines) {
     lines.push_back(fmt::format("{} {} that the old cluster has removed.", is_dry_run ? "Would remove" : "Removed",
                                 plural(summary.removed, "setting")));
   if (lines.empty()) lines.emplace_back("There is no setting left to copy.");
-  if (!summary.uncompacted.empty())
-    lines.push_back(
-        fmt::format("{} these topics of the new cluster compacted, or retention would delete their settings: {}.",
-                    is_dry_run ? "Would make" : "Made", joined(summary.uncompacted)));
+  report_compaction(summary.uncompacted, is_dry_run, lines);
   if (!summary.newer.empty())
     lines.push_back(fmt::format("These were set later in the new cluster, and stay as they are there: {}.",
                                 counts_text(summary.newer)));

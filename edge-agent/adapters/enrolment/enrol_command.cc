@@ -88,6 +88,13 @@ Status choose_route(EnrolPlan& plan, const enrol::Form& given, const std::string
   return Ok{};
 }
 
+Status choose_resending(EnrolPlan& plan, const enrol::Form& given) {
+  const bool resends = given.text("resend") == "true", gives_up = given.text("no_resend") == "true";
+  if (resends && gives_up) return Error{Code::invalid, "--resend and --no-resend exclude each other"};
+  if (resends || gives_up) plan.resends = resends;
+  return Ok{};
+}
+
 Result<EnrolPlan> read_enrol_plan(const config::Flags& flags, const std::vector<std::string>& words) {
   if (words.size() != 1) return Error{Code::invalid, "expected one code, from `edgelog agent invite NAME` on a server"};
   const auto code = words[0].starts_with('@') ? io::read_file(words[0].substr(1)) : words[0];
@@ -111,9 +118,7 @@ Result<EnrolPlan> read_enrol_plan(const config::Flags& flags, const std::vector<
   plan.starts_service =
       path == installed_config && given.text("data").empty() && given.text("no_start").empty() && can_control_service();
   plan.managed = given.text("managed") == "true";
-  const bool resends = given.text("resend") == "true", gives_up = given.text("no_resend") == "true";
-  if (resends && gives_up) return Error{Code::invalid, "--resend and --no-resend exclude each other"};
-  if (resends || gives_up) plan.resends = resends;
+  TRY(choose_resending(plan, given));
   TRY(choose_route(plan, given, configured_proxy));
   if (given.text("listen") != "true") return plan;
   if (path.empty()) return Error{Code::invalid, "--listen: expected --config FILE too, to which it adds an input"};
