@@ -6,7 +6,8 @@
 #include "common/text/base64.h"
 #include "common/text/strings.h"
 #include "common/uplink/names.h"
-#include "lake/reader/archive_state.h"
+#include "lake/reader/archive.h"
+#include "lake/requests/versions.h"
 #include "lake/rows/fixed_columns.h"
 #include "lake/scan/record_maker.h"
 #include "ops/kafka/topics.h"
@@ -201,15 +202,14 @@ Status Finder::search_log(Cluster& cluster, std::vector<Range>& ranges, const st
 }
 
 Status Finder::search_late_rows(Cluster& cluster) {
-  const auto archive = Archive::open(cluster, topic_, {}, Prefer::lake);
+  lake::Selection earlier{.to_ms = 0, .clock = lake::Selection::Clock::arrival_time};
+  for (const lake::Erasure& erasure : erasures_)
+    if (erasure.request.version < lake::late_version)
+      earlier.to_ms = std::max(earlier.to_ms, erasure.request.made.value() + 1);
+  const auto archive = Archive::open(cluster, topic_, earlier, Prefer::lake);
   TRY(archive);
-  const auto& table = archive->state().table;
-  if (!table && archive->missing()) return Error{Code::timeout, "the lake of " + topic_ + " does not answer"};
-  const auto has_late_rows = [&](const lake::Erasure& erasure) {
-    const auto& erased = table->metadata.progress.erased;
-    return erased.contains(erasure.request.id) && erased.at(erasure.request.id).missed_at_ms > 0;
-  };
-  if (!table || std::ranges::none_of(erasures_, has_late_rows)) return Ok{};
+  if (!archive->has_table() && archive->missing())
+    return Error{Code::timeout, "the lake of " + topic_ + " does not answer"};
   std::vector<std::size_t> columns(archive->columns().size());
   std::iota(columns.begin(), columns.end(), 0);
   lake::Eraser eraser(erasures_);

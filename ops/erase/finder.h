@@ -36,7 +36,7 @@ class Finder {
 
   // Moves each range's start behind what it has searched. It stops early if `goes_on` returns false.
   Status search_log(Cluster& cluster, std::vector<Range>& ranges, const std::function<bool()>& goes_on);
-  // Searches the topic's table through its catalog, if the lake says that it has kept late rows of a request.
+  // Searches the topic's table through its catalog, for the late rows that requests of 0.9 have left there.
   Status search_late_rows(Cluster& cluster);
   const Found& found() const { return found_; }
 

@@ -1,10 +1,10 @@
 #pragma once
-// What has been taken back, although the log or a lake may still hold it: the imports that `edgelog import --undo` has
-// listed. Every reader asks here, whether its record comes from the broker, from a tail in memory or from the lake.
+// What has been taken back, although the log or a lake may still hold it: undone imports, and the places of erased
+// events. Every reader asks here, whether its record comes from the broker, from a tail in memory or from the lake.
 //
 //   if (*taken_back.may_have(topic, bounds_of_a_batch)) skip each record for which taken_back.has(topic, place)
 //
-// It reads the list once, when it first needs it, on a connection of its own. Copies share the list. Any thread.
+// It reads the imports once, when it first needs them, and follows the places. Copies share both. Any thread.
 #include <memory>
 
 #include "ops/kafka/undone.h"

@@ -6,6 +6,7 @@ import time
 import pytest
 from procs import write_text
 
+from tests.lake.union import Lake
 from tests.lake.union_test import DAY_MS, UnionTest
 from tests.support.harness import until
 
@@ -69,6 +70,19 @@ class Erase(UnionTest):
             'lake', 'erase', 'climate', '--where', 'card=A', '--dry-run', '--json', '--worker-config', lake.file
         )
         self.assertEqual(json.loads(stored)['rows'], 1)
+
+    def test_the_list_names_a_sink_and_a_stopped_lake_fails_the_command(self):
+        world = self.world
+        world.produce('climate', entries(['A', 'B']))
+        sink = f'union_read = true\n[sink.db]\ntopics = ["climate"]\ndatabase = "sqlite:{self.folder}/sink.db"'
+        lake = Lake(world, 'years', ['climate']).start(sink)
+        lake.catch_up('climate')
+        until(lambda: '"committed":2' in world.run('group', 'describe', 'connect-db', '--json').stdout, 'the sink has read')
+        lake.process.stop()
+        done = world.run('erase', 'climate', '--where', 'card=A', '--wait', '1s', '--yes')
+        self.assertEqual((done.returncode, 'the lake years has not finished' in done.stderr), (1, True), done.stderr)
+        self.assertRegex(done.stdout, r'(?s)need a step from you:.*the sink db has copied of climate: delete the rows')
+        self.assertEqual([event['n'] for event in self.consumed()], [1])
 
     def test_dead_letters_go_too_and_ordinary_readers_get_no_hash(self):
         world = self.world
