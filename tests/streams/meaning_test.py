@@ -236,7 +236,8 @@ class Rewordings(live.TestCase):
         instance, found = self.stage.start(), self.stage.results('counted')
         eventually(lambda: found.values('n'), [1])
         self.assertEqual(instance.stop(), 0)
-        self.stage.drop_from_checkpoints('counted', 't', 'timed')  # Version 0.6 did not store it.
+        for member in ('timed', 'rules'):  # Version 0.6 stored neither.
+            self.stage.drop_from_checkpoints('counted', 't', member)
         self.stage.query(*lines, 'time = "event"')
         instance.start()
         says(instance, 'counted', 'another `time`.*new topic')
