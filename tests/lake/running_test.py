@@ -74,7 +74,7 @@ class Years(harness.TestCase):
         queries.await_results('days', 'wh', wanted | {('south/a', day(200)): 6})
         marks = [('edgelog.again' in one['headers'], 'edgelog.alarm' in one['headers']) for one in queries.records('days')]
         self.assertEqual(marks, [(True, False)] * 5 + [(False, True)])
-        kept = re.search(r'retention\.ms\D*(\d+)', self.world.edgelog('topic', 'describe', 'out-days', '--json'))
+        kept = re.search(r'"retention\.ms\D*(\d+)', self.world.edgelog('topic', 'describe', 'out-days', '--json'))
         self.assertGreater(int(kept[1]), 300 * DAY_MS)
 
     @pytest.mark.full
