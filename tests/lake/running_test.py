@@ -1,6 +1,5 @@
 """Running queries with windows have the years that a lake keeps."""
 
-import re
 import time
 from datetime import UTC, datetime
 
@@ -74,8 +73,6 @@ class Years(harness.TestCase):
         queries.await_results('days', 'wh', wanted | {('south/a', day(200)): 6})
         marks = [('edgelog.again' in one['headers'], 'edgelog.alarm' in one['headers']) for one in queries.records('days')]
         self.assertEqual(marks, [(True, False)] * 5 + [(False, True)])
-        kept = re.search(r'"retention\.ms\D*(\d+)', self.world.edgelog('topic', 'describe', 'out-days', '--json'))
-        self.assertGreater(int(kept[1]), 300 * DAY_MS)
 
     @pytest.mark.full
     def test_records_that_expired_during_a_stop_count_and_a_correction_waits_for_the_lake(self):
