@@ -80,8 +80,8 @@ COMMANDS = [
     ('import {history} --site ams --topic doors --overlap skip --dry-run --json', lambda out: rows(out)[0]['skipped'], 1),
 ]
 AUDIT = 'audit --action create-topic --topic doors --json', lambda out: len(rows(out)), 1
-# It notes the topic's first and last event in its request. No lake runs, so it fails in any case.
-ERASE = 'lake erase doors --where n=7 --lake absent --wait 1s --yes'
+# It notes the topic's first and last event in its request. No lake runs, so it fails in any case. No event matches.
+ERASE = 'lake erase doors --where n=70707 --lake absent --wait 1s --yes'
 # These count what they would delete. They leave out the time of the oldest event if the bucket does not give it at once.
 COUNTS = ['topic delete doors --dry-run', 'topic set doors --retention 1m --dry-run']
 # These read the bucket themselves.
