@@ -115,7 +115,7 @@ Status check_connectors_name_connections(const Jobs& jobs) {
 // Only the workers' programs know all of SQL and of the connectors' keys.
 Status check_with_workers(const Folder& folder, const std::string& connections) {
   std::vector<std::vector<std::string>> commands;
-  if (!folder.jobs.queries.empty()) commands.push_back({"edgelog-streams", "chain", folder.path + "/queries"});
+  if (!folder.jobs.queries.empty()) commands.push_back({"edgelog-streams", "chain", folder.path + "/queries", ""});
   if (folder.definition.files.contains(pipeline::connect_file))
     commands.push_back({"edgelog-connect", "check", folder.path + "/connect.toml", connections});
   for (const std::vector<std::string>& command : commands) {

@@ -41,11 +41,17 @@ void compare_jobs(JobTexts before, const JobTexts& after, Plan& plan) {
                             .loss = "stops it; its topics, tables and offsets stay"});
 }
 
-// The workers would refuse these edits, or wait without end.
-void check_query_edits(const Jobs& before, const Jobs& after, Plan& plan) {
+// Only its worker knows the zone of a file that names none.
+bool has_other_windows(const streams::Query& old, const streams::Query& now) {
+  const auto lengths = [](const streams::Query& query) { return query.grid.substr(0, query.grid.find(" in ")); };
+  return old.lacks_zone() || now.lacks_zone() ? lengths(old) != lengths(now) : old.grid != now.grid;
+}
+
+// The workers would refuse these edits, or wait without end. A query whose topic is absent has no results to spoil.
+void check_query_edits(const Cluster& cluster, const Jobs& before, const Jobs& after, Plan& plan) {
   for (const auto& [name, old] : before.queries) {
     if (const auto now = after.queries.find(name); now != after.queries.end()) {
-      if (now->second.to == old.to && now->second.grid != old.grid)
+      if (now->second.to == old.to && has_other_windows(old, now->second) && cluster.topic(old.to))
         plan.obstacles.push_back(
             fmt::format("{}: its windows were {} and are now {}, so it would count records twice in the topic {}; "
                         "give the query a new name and a new topic in `to`",
@@ -163,7 +169,7 @@ Status plan_jobs(const Planning& planning, const AppliedDefinition& applied, Pla
   if (!was_applied || !read) add_announced(*workers, before);
   const JobTexts after = texts_of(folder.jobs, folder.definition.files, was_applied);
   compare_jobs(std::move(before), after, plan);
-  check_query_edits(jobs, folder.jobs, plan);
+  check_query_edits(planning.installation.cluster, jobs, folder.jobs, plan);
   for (const auto* some : {&workers->reachable, &workers->absent})
     if (!was_applied) check_none_is_forgotten(*some, after, plan);
   check_no_rivals(*workers, after, plan);

@@ -11,6 +11,7 @@
 #include "common/json/object.h"
 #include "common/text/lines.h"
 #include "common/text/strings.h"
+#include "ops/model/building.h"
 
 namespace edgelog::ops::applying {
 namespace {
@@ -128,11 +129,19 @@ void require_expectations(const Folder& folder, const std::string& expected, con
     outcome.failures.push_back(fmt::format("there is no {}/TOPIC.jsonl; --update writes them", expected));
 }
 
+// As a worker finds it. Empty unless the sites agree.
+std::string common_zone_of(const Folder& folder) {
+  std::set<std::string> zones;
+  for (const cli::PlannedSite& site : folder.sites) zones.insert(zone_of(site.row.labels));
+  zones.erase("");
+  return zones.size() == 1 ? *zones.begin() : "";
+}
+
 Result<TestOutcome> run_case(const Folder& folder, const std::string& name, bool updates, SeenFields& seen) {
   const std::string directory = fmt::format("{}/tests/{}", folder.path, name), expected = directory + "/expected";
   auto samples = read_samples(folder, directory);
   TRY(samples);
-  std::vector<std::string> words{"edgelog-streams", "chain", folder.path + "/queries"};
+  std::vector<std::string> words{"edgelog-streams", "chain", folder.path + "/queries", common_zone_of(folder)};
   if (!updates && io::file_exists(expected)) words.push_back(expected);
   const auto ended = run_program(words, samples->records);
   TRY(ended);

@@ -24,7 +24,7 @@ using Topics = std::map<std::string, std::vector<LineRecord>>;
 
 std::string chain_directory() { return std::filesystem::temp_directory_path(); }
 
-Result<std::list<Query>> checked_queries(const std::string& directory) {
+Result<std::list<Query>> checked_queries(const std::string& directory, const std::string& zone) {
   std::error_code ignored;
   const auto files = std::filesystem::exists(directory, ignored) ? query_files(directory) : std::vector<std::string>();
   TRY(files);
@@ -34,6 +34,8 @@ Result<std::list<Query>> checked_queries(const std::string& directory) {
   for (Result<Query>& query : read_queries(*files, {}, links)) {
     if (!query)
       errors.push_back(query.error().what);
+    else if (!zone.empty() && query->lacks_zone() && !query->set_zone(zone))
+      errors.push_back(fmt::format("{}: the sites have the time zone {}, which is unknown", query->path, zone));
     else if (const auto select = open_select(queries.emplace_back(std::move(*query)), "", chain_stop); !select)
       errors.push_back(select.error().what);
   }
@@ -123,8 +125,8 @@ Result<bool> meets_expectations(const std::string& directory, Topics& topics) {
 }
 
 Result<bool> chain(int argc, const char* const* argv) {
-  if (argc < 2 || argc > 3) return Error{Code::invalid, "expected: edgelog-streams chain QUERIES [EXPECTED]"};
-  auto queries = checked_queries(argv[1]);
+  if (argc < 3 || argc > 4) return Error{Code::invalid, "expected: edgelog-streams chain QUERIES ZONE [EXPECTED]"};
+  auto queries = checked_queries(argv[1], argv[2]);
   TRY(queries);
   auto topics = read_topics();
   TRY(topics);
@@ -132,7 +134,7 @@ Result<bool> chain(int argc, const char* const* argv) {
   for (const auto& [topic, records] : *topics)
     for (const LineRecord& record : records)
       fmt::print("{{\"topic\":{},\"row\":{}}}\n", json::quoted(topic), flat_json(output_of(record)));
-  return argc == 3 ? meets_expectations(argv[2], *topics) : true;
+  return argc == 4 ? meets_expectations(argv[3], *topics) : true;
 }
 
 }  // namespace

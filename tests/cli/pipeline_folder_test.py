@@ -33,7 +33,8 @@ class Folder(harness.TestCase):
         )
         self.assertIn('there is no', self.outcome(1))
         self.outcome(0, '--update')
-        self.assertIn('"n":3,"top":23', (self.pipeline / 'tests/bathroom/expected/daily.jsonl').read_text())
+        day_in_amsterdam = '"window_start_ms":1767222000000,"window_end_ms":1767308400000'
+        self.assertIn(f'{day_in_amsterdam},"n":3,"top":23', (self.pipeline / 'tests/bathroom/expected/daily.jsonl').read_text())
         self.edit('fleet/homes/thermiq.toml', 'factor = 0.1', 'factor = 0.01')
         self.assertRegex(self.outcome(1), r'unexpected: .*"top":2\.3')
 
