@@ -92,6 +92,16 @@ bool StoredTopics::has_topic_in(const std::string& input, const std::string& fil
          std::ranges::any_of(found->second, [&](const std::string& topic) { return filters_meet(filter, topic); });
 }
 
+bool StoredTopics::explains(const Plan& plan, const std::string& stream) const {
+  for (const InputConfig& input : plan.inputs)
+    for (const TopicRule& rule : input.mapping.topics)
+      for (const EventRule& event : rule.events)
+        if (const std::string filter = filter_feeding(rule, event, stream);
+            !filter.empty() && has_topic_in(input.name, filter))
+          return true;
+  return false;
+}
+
 // A stream may be older than this list. It is lost if none of the rules that could have fed it has a successor.
 std::string StoredTopics::dropped_filter(const Plan& running, const Plan& next, const std::string& stream) const {
   std::string first;
@@ -115,8 +125,9 @@ std::vector<std::string> StoredTopics::dropped(const Plan& running, const Plan& 
       if (handling_of(after, topic) == Handling::dropped && handling_of(before, topic) == Handling::read)
         lost.insert(topic);
   }
+  // A trial of `next` may have begun a stream.
   for (const std::string& stream : streams)
-    if (!stream.starts_with("edgelog.")) lost.insert(dropped_filter(running, next, stream));
+    if (!stream.starts_with("edgelog.") && !explains(next, stream)) lost.insert(dropped_filter(running, next, stream));
   lost.erase("");
   return {lost.begin(), lost.end()};
 }

@@ -28,6 +28,8 @@ class StoredTopics {
 
  private:
   std::string dropped_filter(const Plan& running, const Plan& next, const std::string& stream) const;
+  // Whether `plan` puts a remembered topic into this stream.
+  bool explains(const Plan& plan, const std::string& stream) const;
   bool has_topic_in(const std::string& input, const std::string& filter) const;
 
   std::map<std::string, std::set<std::string>> by_input_;

@@ -55,6 +55,14 @@ class Trials(ManagedWorld):
         self.apply(0, trial='12s')  # The agent waits ten seconds for its test message.
         self.assertNotIn('delivers nothing', site.log())
 
+    def test_a_stream_that_the_trial_begins_is_no_loss(self):
+        site, device = self.site('a1').start(), self.device()
+        self.until(site.ready, 'the input has subscribed')
+        self.write_fleet([site], OWN, own=mapping('lift/{device}'))
+        with Traffic(lambda number: self.publish(device, 'lift/left', {'floor': number}), 0.1):
+            self.assertIn('1 applied', self.apply(0, trial='5s'))
+        self.assertEqual(self.await_events('doors', 1)[0][0], 'a1/left')
+
     def test_an_input_comes_and_goes_and_http_follows_its_mapping(self):
         port = self.next_port()
         web = f'[[input]]\nname = "web"\nkind = "http"\nlisten = "127.0.0.1:{port}"\n'
