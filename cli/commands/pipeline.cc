@@ -95,9 +95,8 @@ Status print_plan(const Call& call, const applying::Plan& plan) {
   if (plan.obstacles.empty() && !plan.has_drift()) TRY(say(call, "note", "The installation equals the folder."));
   TRY(flush_output());
   if (plan.obstacles.empty()) return Ok{};
-  std::string lines;
-  for (const std::string& obstacle : plan.obstacles) lines += "\n  " + printable(obstacle);
-  return Error{Code::invalid, "the folder cannot be applied here, and nothing was changed:" + lines};
+  for (const std::string& obstacle : plan.obstacles) tell("! " + obstacle);
+  return Error{Code::invalid, "the folder cannot be applied here, for the reasons above; nothing was changed"};
 }
 
 // A worker needs a few seconds to announce itself, or a connection that was just written.

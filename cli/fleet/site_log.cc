@@ -111,7 +111,7 @@ const KnownSite& SiteLog::site(const std::string& agent) const {
 
 std::string SiteLog::obstacle(const std::string& agent) const {
   const auto& record = site(agent).record;
-  if (!record) return "no agent of this name has reported; it needs version 0.4 or later";
+  if (!record) return "no agent of this name has reported; check the name, or enrol the site";
   if (record->twin) return "two machines use this name; enrol one of them under another";
   if (record->report.managed) return "";
   for (const fleet::Remark& problem : record->report.problems)

@@ -24,24 +24,36 @@ struct Progress {
   const std::vector<std::string>& reasons() const { return faults.empty() ? pending : faults; }
 };
 
-void examine_job(const std::string& title, const Job& job, std::set<std::string>& idle, Progress& progress) {
+// A sink needs seconds to find the topic that a new query has created, and only then contacts its database.
+bool has_input_now(const Cluster& cluster, const Job& job) {
+  for (const std::string_view before : {"topic not available: ", "topic "}) {
+    const std::size_t at = job.reason.find(before);
+    if (at == std::string::npos) continue;
+    const std::string rest = job.reason.substr(at + before.size());
+    return static_cast<bool>(cluster.topic(rest.substr(0, rest.find_first_of(": "))));
+  }
+  return false;
+}
+
+void examine_job(const Cluster& cluster, const std::string& title, const Job& job, std::set<std::string>& idle,
+                 Progress& progress) {
   if (pipeline::is_working(job)) idle.erase(title);
-  if (pipeline::awaits_input(job))
+  if (pipeline::awaits_input(job) && !has_input_now(cluster, job))
     progress.awaiting.insert(title);
-  else if (pipeline::is_starting(job))
+  else if (pipeline::awaits_input(job) || pipeline::is_starting(job))
     progress.pending.push_back(fmt::format("the {} is starting at {}", title, job.worker));
   else if (job.has_problem() && !job.reason.starts_with(no_connection_reason))
     progress.faults.push_back(fmt::format("{} at {}: {}", title, job.worker, job.reason));
 }
 
-Progress progress_of(const Workers& workers, const Jobs& jobs, const std::string& digest) {
+Progress progress_of(const Cluster& cluster, const Workers& workers, const Jobs& jobs, const std::string& digest) {
   Progress progress;
   std::set<std::string> idle;
   for (const auto& [name, query] : jobs.queries) idle.insert("query " + name);
   for (const pipeline::ConnectorText& connector : jobs.connectors) idle.insert(connector.title());
   for (const Worker& worker : workers.reachable) {
     if (worker.pipeline->digest == digest)
-      for (const auto& [title, job] : jobs_by_title(worker)) examine_job(title, *job, idle, progress);
+      for (const auto& [title, job] : jobs_by_title(worker)) examine_job(cluster, title, *job, idle, progress);
     else if (worker.pipeline->problem.empty())
       progress.pending.push_back(worker.name + " has not taken this version");
     else
@@ -65,11 +77,10 @@ std::vector<std::string> closing_sentences(const Workers& workers, const Progres
 }
 
 Error not_running(const Progress& progress) {
-  Error error{Code::io,
-              "the definition is stored, but does not run everywhere. Correct the cause and repeat this command, or "
-              "apply the previous version:"};
-  for (const std::string& reason : progress.reasons()) error.what += "\n  " + printable(reason);
-  return error;
+  for (const std::string& reason : progress.reasons()) tell("! " + reason);
+  return {Code::io,
+          "the definition is stored, but does not run everywhere; correct the cause above and repeat this command, or "
+          "apply the previous version"};
 }
 
 }  // namespace
@@ -82,7 +93,7 @@ Result<std::vector<std::string>> await_workers(Cluster& cluster, const Jobs& job
     TRY(cluster.retrying([&] { return cluster.refresh(); }));
     const auto workers = read_workers(cluster);
     TRY(workers);
-    const Progress progress = progress_of(*workers, jobs, digest);
+    const Progress progress = progress_of(cluster, *workers, jobs, digest);
     const Instant now = io::boottime_now();
     if (progress.faults.empty()) last_faultless = now;
     if (progress.reasons().empty() && now - last_unwell >= healthy_for)

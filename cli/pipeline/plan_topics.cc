@@ -3,6 +3,7 @@
 
 #include "cli/pipeline/plan.h"
 #include "common/config/quantity.h"
+#include "common/rdkafka/topics.h"
 #include "lake/reader/offers.h"
 #include "ops/adapters/terminal.h"
 #include "ops/kafka/topics.h"
@@ -83,6 +84,22 @@ void plan_partitions(const Hooks& hooks, const Topic& topic, std::int64_t wanted
        .loss = "moves keys to other partitions, and cannot be undone"});
 }
 
+// A source gives this setting to a topic that it creates, but its login may change no existing one.
+Status plan_compaction_lag(const Planning& planning, const std::string& name, Plan& plan) {
+  if (!planning.installation.cluster.topic(name)) return Ok{};
+  const auto settings = topic_settings(planning.installation.cluster, name);
+  TRY(settings);
+  const TopicSetting* const policy = find_named(*settings, "cleanup.policy");
+  const TopicSetting* const lag = find_named(*settings, rdkafka::compaction_lag_name);
+  if (policy == nullptr || policy->value.find("compact") == std::string::npos || lag == nullptr || lag->overridden)
+    return Ok{};
+  const std::string setting = fmt::format("{}={}", rdkafka::compaction_lag_name, rdkafka::compaction_lag_ms);
+  plan.changes.push_back({.make = [&hooks = planning.hooks, name, setting] {
+    return hooks.run({"topic", "set", name, setting}, {{"yes", "true"}});
+  }});
+  return Ok{};
+}
+
 void plan_lake_topic(const std::vector<Offer>& lakes, const std::string& topic, std::int64_t ms, Plan& plan) {
   Change change{.mark = '+',
                 .text = fmt::format("lake of {}: retention {}", topic, retention_word(ms)),
@@ -114,6 +131,9 @@ Status plan_topics(const Planning& planning, Plan& plan) {
     if (entry.retention_ms) TRY(plan_retention(planning, name, *entry.retention_ms, plan));
     if (entry.partitions) plan_partitions(planning.hooks, *topic, *entry.partitions, plan);
   }
+  for (const pipeline::ConnectorText& connector : planning.folder.jobs.connectors)
+    if (connector.kind == "source")
+      TRY(plan_compaction_lag(planning, connector.table.text("topic", connector.name), plan));
   return Ok{};
 }
 

@@ -123,6 +123,24 @@ class OneServer(harness.TestCase):
         self.assertIn('keys', self.edgelog('topic', 'list', '--names').split())
 
     @pytest.mark.full
+    def test_a_new_sink_behind_a_new_query_must_reach_its_database(self):
+        self.workers.start()
+        write_text(self.root / 'etc/edgelog/connections/away.toml', 'database = "postgresql://edgelog@127.0.0.1:1/away"\n')
+        write_text(self.pipeline / 'queries/keys.toml', KEYS)
+        write_text(self.pipeline / 'connect.toml', '[sink.away]\nconnection = "away"\ntopics = ["keys"]\n')
+        (self.pipeline / 'queries/room-climate.toml').unlink()
+        printed = self.on_server('apply', code=1)
+        self.assertRegex(printed, r'(?m)^! sink away at connect/pipeline: database: .*refused')
+        self.assertNotIn('\\n', printed)
+
+    @pytest.mark.full
+    def test_the_existing_topic_of_a_source_forgets_deleted_rows(self):
+        self.workers.start()
+        self.edgelog('topic', 'create', 'rooms', '--compact')
+        self.on_server('apply')
+        self.assertRegex(self.edgelog('topic', 'describe', 'rooms'), r'max\.compaction\.lag\.ms\s+259200000')
+
+    @pytest.mark.full
     def test_a_missing_damaged_or_forged_definition_stops_no_job_and_starts_none(self):
         self.workers.start()
         write_text(self.pipeline / 'queries/keys.toml', KEYS)
