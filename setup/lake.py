@@ -170,12 +170,10 @@ def make_folder() -> bool:
 def fetch_history(place: Place) -> None:
     """Copies the tables that this lake lacks from the other servers, before its worker begins empty ones. A failure
     stops nothing, since readers still find the other lakes."""
-    own = own_settings(place)
-    missing = [topic for topic in own['topics'] if not (FOLDER / 'topics' / topic).exists()]
-    if not place.cluster or not own.get('union_read') or not (topics := sorted(set(missing) & set(existing_topics()))):
+    if not place.cluster or not own_settings(place).get('union_read'):
         return
     say('Fetching the earlier history')
-    command = ['edgelog', 'lake', 'fetch', *topics, '--lake', name_of(place), '--timeout', '2m']
+    command = ['edgelog', 'lake', 'fetch', '--if-absent', '--lake', name_of(place), '--timeout', '2m']
     if subprocess.run(command, stdin=subprocess.DEVNULL, stdout=sys.stderr, check=False).returncode:
         say(
             f'Warning: this server lacks earlier history. Correct the cause above; port {PORT} must be open between the '
@@ -196,7 +194,8 @@ def last_offer(place: Place) -> dict[str, dict[str, Any]]:
 def was_empty(place: Place) -> bool:
     """Only the lake's own word proves that."""
     offer = last_offer(place)
-    return all(topic in offer and not offer[topic].keys() & {'oldest_ms', 'lost'} for topic in own_settings(place)['topics'])
+    topics = {*own_settings(place)['topics'], *offer}  # The offer also has those of the pipeline.
+    return all(topic in offer and not offer[topic].keys() & {'oldest_ms', 'lost'} for topic in topics)
 
 
 def replace_if_lost(place: Place) -> None:

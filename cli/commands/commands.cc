@@ -246,7 +246,8 @@ std::vector<Command> lake_commands() {
       {"credentials-command", "COMMAND", "prints them instead"}, {"ca-file", "FILE", "the CA of that server's certificate"}},
      {"/backup/lake", "s3://acme-backup/lake --credentials-file /etc/edgelog/backup-keys"}},
     {"lake fetch", "[TOPIC...]", "Give this server's lake the earlier history that another server's has", lake_fetch,
-     {config_flag, lake_flag, dry_run_flag, yes_flag}, {"--dry-run", "energy water"}},
+     {config_flag, lake_flag, {"if-absent", "", "only the topics of which this lake has no table"}, dry_run_flag, yes_flag},
+     {"--dry-run", "energy water"}},
     {"lake repair", "TOPIC", "Check every file of a table, and make it readable again if some are lost", lake_repair,
      {config_flag, lake_flag, {"dry-run", "", "only tell what would happen"}, yes_flag}, {"doors --dry-run", "doors"}},
   };

@@ -6,6 +6,7 @@
 #include "cli/commands/call.h"
 #include "cli/commands/commands.h"
 #include "cli/commands/lake_choice.h"
+#include "cli/commands/pipeline.h"
 #include "cli/lake/fetch.h"
 #include "cli/lake/files.h"
 #include "cli/lake/kept_topics.h"
@@ -15,16 +16,22 @@
 namespace edgelog::ops::cli {
 namespace {
 
-Status check_fetchable(const lake::Settings& settings, const std::vector<std::string>& topics) {
+// The worker keeps the pipeline's topics beside those of its own settings.
+Result<std::vector<std::string>> topics_to_fetch(Call& call, lake::Settings& settings) {
   if (bucket::is_s3(settings.store) || !settings.union_read)
     return Error{Code::invalid, fmt::format("expected a lake in a folder, with union_read; to fill the lake {}, use "
                                             "`edgelog lake copy` on the other server",
                                             settings.name)};
-  for (const std::string& topic : topics)
+  TRY(call.await_cluster());
+  const auto applied = applied_lake_topics(call);
+  TRY(applied);
+  for (const std::string& topic : *applied)
+    if (!settings.lists(topic)) settings.topics.push_back(topic);
+  for (const std::string& topic : call.words)
     if (!settings.lists(topic))
       return Error{Code::invalid, fmt::format("expected topics that the lake {} keeps ({}), got \"{}\"", settings.name,
                                               joined(settings.topics), topic)};
-  return Ok{};
+  return call.words.empty() ? settings.topics : call.words;
 }
 
 Status fetch_from(const Call& call, TableFetch& fetch, const Offer& source) {
@@ -67,20 +74,22 @@ Status fetch_longest(Call& call, TableFetch& fetch) {
 }  // namespace
 
 Status lake_fetch(Call& call) {
-  const auto settings = chosen_lake(call);
+  auto settings = chosen_lake(call);
   if (!settings) return settings.error();
-  TRY(check_fetchable(*settings, call.words));
+  const auto topics = topics_to_fetch(call, *settings);
+  TRY(topics);
   const auto store = open_store(settings->store);
   if (!store) return store.error();
   const io::OwnedDescriptor lock(::open((*store)->url().c_str(), O_RDONLY | O_CLOEXEC));
   if (::flock(lock.get(), LOCK_EX | LOCK_NB) != 0 && errno == EWOULDBLOCK)
     return Error{Code::exists, "another `edgelog lake fetch` is filling this lake; run this one when it has ended"};
-  TRY(call.await_cluster());
   const auto offers = read_offers_or_denial(call.cluster());
   if (!offers) return offers.error();
   TRY(io::become_owner_of((*store)->url()));
-  for (const std::string& name : call.words.empty() ? settings->topics : call.words) {
+  for (const std::string& name : *topics) {
     const auto topic = call.cluster().topic(name);
+    if (call.has("if-absent") && (!topic || io::file_exists(fmt::format("{}/topics/{}", (*store)->url(), name))))
+      continue;
     if (!topic) {
       TRY(call.done(name + ": there is no such topic yet.", {{"rows", 0}}));
       continue;

@@ -198,6 +198,17 @@ Status pull_command(Call& call) {
 
 }  // namespace
 
+Result<std::vector<std::string>> applied_lake_topics(Call& call) {
+  const auto authority = authority_of(call);
+  std::vector<std::string> topics;
+  if (!authority) return topics;  // The workers of such a machine follow no pipeline.
+  const auto applied = applying::read_applied({call.cluster(), "", *authority});
+  TRY(applied);
+  if (!applied->newest) return topics;
+  for (const auto& [topic, ms] : applied->newest->lake) topics.push_back(topic);
+  return topics;
+}
+
 // clang-format off
 std::vector<Command> pipeline_commands() {
   constexpr Flag sites_flag{"sites", "FILE", "instead of fleet/sites.csv, as for staging"};

@@ -11,6 +11,8 @@
 namespace edgelog::ops::cli {
 
 std::vector<Command> pipeline_commands();
+// The topics that the applied topics.toml puts in every server's lake. The call must be connected.
+Result<std::vector<std::string>> applied_lake_topics(Call& call);
 
 // The rules that `edgelog device set DEVICES` makes of these flags.
 Result<std::vector<DeviceRule>> rules_of_flags(const std::string& devices,

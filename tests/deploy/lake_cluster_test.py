@@ -54,6 +54,19 @@ class Cluster(harness.TestCase):
         failures = [back_up_as(*attempt) for attempt in (('one', '/var/absent/file'), ('two', ''), ('one', ''))]
         self.assertEqual(failures, [True, True, False])
 
+    def test_a_joining_server_fetches_the_history_that_only_the_pipeline_keeps(self):
+        make_network(self)
+        first, second, third = (InstalledServer(self) for _ in range(3))
+        first.run(f'edgelog setup {first.host}')
+        first.run('mkdir /var/pipeline; printf \'[freezers]\\nlake = "730d"\\n\' >/var/pipeline/topics.toml')
+        first.run('edgelog apply /var/pipeline')
+        History(first.run).store('freezers')
+        self.assertIn('freezers: fetched 12 rows', self.join(first, second, third))
+        for server in (first, second):
+            server.run('systemctl stop edgelog-connect')
+        count = 'edgelog query "SELECT count(*) AS n FROM freezers" --json'
+        History(third.run).until('the last lake has the year', lambda: '{"n":12}' in third.attempt(count)[0])
+
 
 class Restore(harness.TestCase):
     def test_a_backup_file_without_its_lake_leaves_a_gap_that_is_named(self):
