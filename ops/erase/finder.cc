@@ -102,7 +102,7 @@ Result<std::vector<lake::Erasure>> with_reach_in_log(Cluster& cluster, const std
 
 Result<std::vector<Range>> whole_log(Cluster& cluster, const std::string& topic) {
   std::vector<Range> ranges;
-  TRY(cluster.retrying([&]() -> Status {
+  const auto list_ranges = [&]() -> Status {
     const auto found = cluster.topic(topic);
     TRY(found);
     std::vector<Topic> topics{*found};
@@ -113,7 +113,8 @@ Result<std::vector<Range>> whole_log(Cluster& cluster, const std::string& topic)
       ranges.push_back({partition.index, partition.start, partition.end});
     }
     return Ok{};
-  }));
+  };
+  TRY(cluster.retrying(list_ranges));
   return ranges;
 }
 
