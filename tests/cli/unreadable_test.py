@@ -41,7 +41,7 @@ def rows(text):
     return [json.loads(line) for line in text.splitlines()]
 
 
-def side_by_side(work, items, at_once=20):
+def side_by_side(work, items, at_once=24):
     """Returns the results in the order of the items. Most probes only wait for their timeout."""
     with concurrent.futures.ThreadPoolExecutor(at_once) as pool:
         return list(pool.map(work, items))
@@ -90,7 +90,7 @@ RESTORES = [
     ('restore {file} --url {url} --root {root} --topic doors --as old --json', lambda out: rows(out)[-1]['events'], EVENTS + 1),
 ]
 # These read the compacted topics that hold edgelog's own state. No bucket is needed for those, but a leader is.
-OWN_TOPICS = ['fleet', 'watch', 'devices', 'alerts', 'sites', 'questions', 'connect.erasures', 'workers']
+OWN_TOPICS = ['fleet', 'watch', 'devices', 'alerts', 'sites', 'questions', 'connect.erasures', 'workers', 'pipeline']
 READERS_OF_STATE = [
     'status',
     'flow',
@@ -113,6 +113,12 @@ READERS_OF_STATE = [
     'site rebuild --dry-run',
     'backup {file} --root {root}',
 ]
+# These need the CA. Each must name the applied pipeline's topic, instead of taking it that none was applied.
+READERS_OF_PIPELINE = [
+    'plan {root}/pipeline --root {root} --dir {root}/ca',
+    'apply {root}/pipeline --root {root} --dir {root}/ca --yes',
+    'pull {root}/pulled --root {root} --dir {root}/ca',
+]
 OTHER_COMMANDS = {
     'read no record': [
         'topic list',
@@ -126,6 +132,7 @@ OTHER_COMMANDS = {
         'broker *',
         'user *',
         'quota *',
+        'test',
         'completion',
         'version',
         'help',
@@ -486,9 +493,15 @@ class Leaderless(Probes):
         for created in admin.create_topics(topics).values():
             created.result(SECONDS)
         self.furnish('', 1)
+        root = self.folder / 'root'
+        self.assertEqual(self.call('edgelog-enrol', 'init', 'localhost', '--dir', root / 'ca').returncode, 0)
+        (root / 'pipeline').mkdir()
+        (root / 'pipeline/topics.toml').write_text('[doors]\nretention = "30d"\n')
         self.stop_broker(3)
-        for done in self.try_briefly(*READERS_OF_STATE, AUDIT[0]):
-            self.assertRegex(f'{done.returncode} {done.stdout}{done.stderr}', r'(?s)^1 .*edgelog\.\w+', done.args)
+        for done in self.try_briefly(*READERS_OF_STATE, AUDIT[0], *READERS_OF_PIPELINE):
+            topic = 'pipeline' if done.args[1] in ('plan', 'apply', 'pull') else r'\w+'
+            self.assertRegex(f'{done.returncode} {done.stdout}{done.stderr}', rf'(?s)^1 .*edgelog\.{topic}', done.args)
+        self.assertFalse((root / 'pulled').exists())
         self.start_console(BRIEFLY)
         until(lambda: self.ask('overview')[0] == 200, 'the console has a snapshot')
         for path in ROUTES_OF_STATE:
@@ -585,7 +598,7 @@ class Coverage(harness.TestCase):
     def test_each_command_is_probed_or_excused(self):
         names = re.findall(r'(?m)^  ([a-z][a-z -]*?) *[A-Z]', self.call('edgelog', '--help').stdout.partition('Examples:')[0])
         self.assertLessEqual({'consume', 'lake erase', 'topic undelete'}, set(names))
-        probed = [*(probe[0] for probe in (*COMMANDS, AUDIT, *RESTORES)), ERASE, *COUNTS, *READERS_OF_STATE]
+        probed = [*(probe[0] for probe in (*COMMANDS, AUDIT, *RESTORES)), ERASE, *COUNTS, *READERS_OF_STATE, *READERS_OF_PIPELINE]
         self.assertEqual(
             [
                 name
