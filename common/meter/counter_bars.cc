@@ -62,11 +62,13 @@ class CounterBars {
     if (!has_part_of_next && !has_reading_in(own)) return;
     bar.used = bar.used.value_or(0);
     for (std::size_t i = first; i < end; ++i) add_step(bar, span, i, has_intervals);
-    if (first < end && misplaces(first, own.from_ms, span, *bar.used) && steps_[first].used > 0)
+    const std::int64_t excess_ms = own.length_ms() == span.length_ms() ? excess_of(first, end, span, *bar.used) : 0;
+    if (first < end && (excess_ms > 0 || misplaces(first, own.from_ms, span, *bar.used)) && steps_[first].used > 0)
       bar.add_remark({"pause", steps_[first].time.to_ms, *steps_[first].used});
     if (end == 0 || has_part_of_next) return;
-    if (end < steps_.size() ? misplaces(end, own.to_ms, span, *bar.used) : !has_intervals && ends_early(span))
-      bar.add_remark({"silence", steps_[end - 1].time.to_ms});
+    const bool lacks_rest =
+        end < steps_.size() ? misplaces(end, own.to_ms, span, *bar.used) : !has_intervals && ends_early(span);
+    if (lacks_rest || excess_ms < 0) bar.add_remark({"silence", steps_[end - 1].time.to_ms});
   }
 
  private:
@@ -134,6 +136,19 @@ class CounterBars {
     const bool is_hole = i > 1 && step.time.length_ms() > 2 * steps_[i - 1].time.length_ms();
     if (!is_far(before_ms, span) && !(is_hole && is_noticeable(before_ms, span))) return false;
     return step.in_doubt() || step.rate() * static_cast<double>(before_ms) > bar_used / 100;
+  }
+
+  // Readings that come equally early at both edges only shift a month. Otherwise the steps from `first` to `end` last
+  // so much longer than it. The result is 0 unless that moves over a hundredth of its use.
+  std::int64_t excess_of(std::size_t first, std::size_t end, Span span, double bar_used) const {
+    if (span.length_ms() <= misplaced_ms_max || first == 0 || first >= end || end == steps_.size()) return 0;
+    const std::int64_t gained_ms = span.from_ms - steps_[first].time.from_ms,
+                       lost_ms = span.to_ms - steps_[end].time.from_ms;
+    const double moved =
+        steps_[first].rate() * static_cast<double>(gained_ms) - steps_[end].rate() * static_cast<double>(lost_ms);
+    const std::int64_t excess_ms = gained_ms - lost_ms;
+    return is_noticeable(std::abs(excess_ms), span) && (excess_ms > 0 ? moved : -moved) > bar_used / 100 ? excess_ms
+                                                                                                         : 0;
   }
 
   // A month in which a meter has died must not look like a thrifty one.
