@@ -410,6 +410,7 @@ Status Import::look_at_file() {
   TRY(run_->file.check_usable_rows());
   TRY(run_->file.check_repeated_times());
   TRY(run_->file.check_counters());
+  TRY(run_->file.check_negative_amounts());
   return run_->file.check_small_falls();
 }
 

@@ -81,6 +81,13 @@ def test_a_counter_may_start_again_run_backwards_or_stumble(values, hours):
     run(table(values, hours), *COUNTER, '--dry-run')
 
 
+def test_amounts_that_are_a_balance_stop_the_import_but_a_credit_does_not():
+    balance = table(([5] * 16 + [-5] * 8) * 2, 1)
+    assert 'negative in 16 of 48 rows' in run(balance, *USE, '--yes', code=2).stderr
+    run(balance, *USE, '--dry-run', '--anyway')
+    run(table([300, 280, -40, 310, 250]), *USE, '--dry-run')
+
+
 def test_readings_as_the_use_of_intervals_get_a_warning():
     assert re.search('Warning: used_wh .* energy_wh', run(table(range(500, 512)), *USE, '--dry-run').stdout)
     assert 'Warning' not in run(table([*range(500, 512), 400]), *USE, '--dry-run').stdout

@@ -15,10 +15,13 @@ class CounterCourse {
   bool keeps_falling(std::int64_t span_ms) const;
   // Small falls cancel a good part of the rises, as under solar panels.
   bool runs_backwards() const { return small_falls_ >= 3 && 20 * fallen_ > risen_; }
+  // Values below 0 cancel a good part of the others. A few are credits on a bill.
+  bool nets_out() const { return negatives_ >= 3 && 20 * sum_below_zero_ > sum_above_zero_; }
   bool keeps_rising() const { return readings_ >= 12 && rises_ >= 6 && falls_ == 0 && !runs_backwards(); }
   // Whether the times only rise or only fall, so that none repeats.
   bool is_ordered() const { return std::max(later_rows_, earlier_rows_) + 1 >= readings_; }
   std::int64_t falls() const { return falls_ + small_falls_; }
+  std::int64_t negatives() const { return negatives_; }
   std::int64_t readings() const { return readings_; }
 
  private:
@@ -34,6 +37,8 @@ class CounterCourse {
   std::int64_t later_rows_ = 0, earlier_rows_ = 0;  // than the row before them
   std::int64_t resets_ = 0;                         // falls to zero after several rises
   std::int64_t rises_since_fall_ = 0;               // in the order of the file
+  std::int64_t negatives_ = 0;
+  double sum_above_zero_ = 0, sum_below_zero_ = 0;  // Both are positive.
   bool fell_to_zero_ = false;
 };
 

@@ -186,6 +186,20 @@ Status EventFile::check_small_falls() const {
   return Ok{};
 }
 
+Status EventFile::check_negative_amounts() const {
+  for (const auto& [name, device] : surveyed_.devices)
+    for (const auto& [quantity, meter] : device.meters)
+      if (meter.interval.nets_out())
+        return Error{
+            Code::invalid,
+            fmt::format(
+                R"({}: {} is an amount, but for "{}" it is negative in {} of {} rows, as under solar panels. Those )"
+                "would be subtracted from the others. Import separate amounts for energy taken and returned, or give "
+                "--field a name of your own, such as net_wh, which no total counts. To count the balance, add --anyway",
+                options_.path, quantity->interval, name, meter.interval.negatives(), meter.interval.readings())};
+  return Ok{};
+}
+
 Status EventFile::check_counters() const {
   for (const auto& [name, device] : surveyed_.devices)
     for (const auto& [quantity, meter] : device.meters)

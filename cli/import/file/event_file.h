@@ -83,6 +83,8 @@ class EventFile {
   Status check_repeated_times();
   // After survey(). Fails if a counter runs backwards, so that its use would be too high.
   Status check_small_falls() const;
+  // Fails if the amounts of a meter are the balance of energy taken and returned.
+  Status check_negative_amounts() const;
   // After survey(). Fails if a field for counters got a column that is none.
   Status check_counters() const;
   // After survey(). Fails if almost no row is usable, which usually means that the header is another table's.
