@@ -152,14 +152,12 @@ Result<DeviceRule> limit_with_id(const Visit& visit, const DeviceRow& row, const
   return Error{Code::not_found, "This is not among the limits that caretakers have set for this device."};
 }
 
-// A mute that stayed would hide the next limit with this title.
-void remove_mutes_of(const Visit& visit, const DeviceRow& row, const DeviceRule& gone, Act& act) {
-  const auto shares_title = [&](const DetectorRow& one) {
-    return one.detector.title == gone.title() && one.condition != gone.condition();
-  };
-  if (std::ranges::any_of(row.detectors, shares_title)) return;
-  for (const Mute& mute : mutes_of(visit.snapshot, row))
-    if (mute.caretaker && mute.alarm == gone.title()) act.then_removed.emplace_back(alerts_topic, mute_key(mute));
+void remove_mutes_of(const Visit& visit, const DeviceRow& row, const DeviceRule& gone,
+                     std::span<const DeviceRule> added, Act& act) {
+  visit.console.devices.read([&](const Registry& all) {
+    for (const Mute& mute : outdated_mutes(mutes_of(visit.snapshot, row), all, {&gone, 1}, added))
+      if (mute.caretaker) act.then_removed.emplace_back(alerts_topic, mute_key(mute));
+  });
 }
 
 }  // namespace
@@ -253,7 +251,7 @@ Result<Act> plan_limit(Visit& visit, const Object& form) {
   TRY(old);
   act.detail += " instead of " + old->condition();
   act.then_removed.emplace_back(devices_topic, replaces);
-  if (old->title() != rule.title()) remove_mutes_of(visit, *row, *old, act);
+  remove_mutes_of(visit, *row, *old, {&rule, 1}, act);
   return act;
 }
 
@@ -263,7 +261,7 @@ Result<Act> plan_unlimit(Visit& visit, const Object& form) {
   const auto rule = limit_with_id(visit, *row, form.text("id", act_key_bytes_max));
   TRY(rule);
   Act act{devices_topic, rule_key(*rule), std::nullopt, "removed the limit " + rule->condition(), "Removed the limit."};
-  remove_mutes_of(visit, *row, *rule, act);
+  remove_mutes_of(visit, *row, *rule, {}, act);
   return act;
 }
 

@@ -177,6 +177,17 @@ bool is_chosen_by(const Call& call, const std::vector<DeviceRule>& named, const 
   });
 }
 
+Status end_mutes(Call& call, const std::vector<Mute>& outdated) {
+  if (outdated.empty()) return Ok{};
+  TableWriter writer(call.cluster(), alerts_topic);
+  for (const Mute& mute : outdated) writer.put(mute_key(mute), std::nullopt);
+  if (const Status written = writer.flush(); !written)
+    return Error{written.error().code,
+                 "the old rule is gone, but its mutes need `edgelog alert unmute`: " + written.error().what};
+  tell(fmt::format("This ends {} of the old rule.", plural(std::ssize(outdated), "mute")));
+  return Ok{};
+}
+
 // Without --field, all rules for these devices go. So do those of caretakers.
 Status remove_rules(Call& call) {
   if (call.has("add")) return Error{Code::invalid, "expected either --add or --remove"};
@@ -184,16 +195,19 @@ Status remove_rules(Call& call) {
   const bool has_figures = std::ranges::any_of(figures, [&](const char* flag) { return call.has(flag); });
   const auto named = has_figures ? rules_of_call(call) : std::vector<DeviceRule>{};
   TRY(named);
-  TRY(call.connect());
+  const auto snapshot = call.survey({.fleet = true, .losses = false});
+  TRY(snapshot);
   Registry registry;
   TRY(read_devices(call, call.words[0].substr(0, call.words[0].find_first_of("/*")), registry));
   TableWriter writer(call.cluster(), devices_topic);
   std::vector<std::string> removed;
+  std::vector<DeviceRule> gone;
   for (const auto& [key, entry] : registry.detectors().rules.all()) {
     const DeviceRule& rule = entry.rule;
     if (!is_chosen_by(call, *named, rule)) continue;
     writer.put(key, std::nullopt);
     removed.push_back(rule.condition());
+    gone.push_back(rule);
     note_in_trail(call, "removed", rule, registry);
   }
   if (removed.empty())
@@ -202,6 +216,7 @@ Status remove_rules(Call& call) {
                              "`edgelog device list --show detectors` shows",
                              call.words[0])};
   TRY(writer.flush());
+  TRY(end_mutes(call, outdated_mutes(snapshot->mutes, registry, gone, {})));
   return call.done(fmt::format("Removed from {}: {}", devices_of_call(call), joined(removed)),
                    {{"rules", std::ssize(removed)}});
 }
@@ -283,6 +298,7 @@ Status set_device_rule(Call& call) {
   const auto reach = reach_of(call, registry, *rules);
   for (const DeviceRule& rule : *rules) note_in_trail(call, "set", rule, registry);
   TRY(write_rules(call, *changes));
+  TRY(end_mutes(call, outdated_mutes(snapshot->mutes, registry, changes->replaced, *rules)));
   if (reach)
     tell_reach(*reach, first);
   else

@@ -2,6 +2,10 @@
 
 #include <fmt/core.h>
 
+#include <set>
+
+#include "common/fleet/alarm_kinds.h"
+#include "ops/devices/detectors.h"
 #include "ops/devices/flags.h"
 #include "ops/model/format.h"
 
@@ -72,7 +76,41 @@ std::string site_named_by(const DeviceRule& rule, const std::vector<Building>& b
   return "";
 }
 
+// A mute has only the hashes of its device's keys.
+std::vector<std::string> keys_muted_by(const Mute& mute, const Registry& registry) {
+  std::vector<std::string> keys;
+  const auto site = registry.sites().find(mute.site);
+  if (mute.of_site() || site == registry.sites().end()) return keys;
+  const auto has = [&mute](std::string_view key) { return std::ranges::count(mute.keys, alarm_key_hash(key)) > 0; };
+  for (const Device& device : site->second.devices)
+    if (std::string key = mute.site + '/' + device.name; has(key) || has(detector_key(key)))
+      keys.push_back(std::move(key));
+  return keys;
+}
+
 }  // namespace
+
+// A rule with --alarm shares its title with alarms that need no rule, so their mute stays.
+std::vector<Mute> outdated_mutes(std::span<const Mute> mutes, const Registry& registry,
+                                 std::span<const DeviceRule> gone, std::span<const DeviceRule> added) {
+  std::set<std::string> gone_keys;
+  for (const DeviceRule& rule : gone) gone_keys.insert(rule_key(rule));
+  std::vector<Mute> outdated;
+  for (const Mute& mute : mutes) {
+    const std::vector<std::string> keys = keys_muted_by(mute, registry);
+    const auto is_muted = [&](const DeviceRule& rule) {
+      return !find_alarm_kind(rule.alarm) && mute.has_title(rule.title()) &&
+             std::ranges::any_of(keys, [&](const std::string& key) { return rule.covers(key); });
+    };
+    const auto stays = [&](const auto& entry) {
+      return !gone_keys.contains(entry.first) && is_muted(entry.second.rule);
+    };
+    if (std::ranges::any_of(gone, is_muted) && std::ranges::none_of(added, is_muted) &&
+        std::ranges::none_of(registry.detectors().rules.all(), stays))
+      outdated.push_back(mute);
+  }
+  return outdated;
+}
 
 bool is_same_kind(const DeviceRule& one, const DeviceRule& other) {
   return one.devices == other.devices && one.site == other.site && one.field == other.field && one.test == other.test &&

@@ -7,6 +7,7 @@
 #include "ops/devices/registry.h"
 #include "ops/devices/rules.h"
 #include "ops/model/building.h"
+#include "ops/model/notice.h"
 
 namespace edgelog::ops {
 
@@ -31,6 +32,11 @@ Result<RuleChanges> plan_rules(const Rules& known, std::span<const DeviceRule> r
 
 // Whether both watch the same value of the same devices in the same way, whatever their figures.
 bool is_same_kind(const DeviceRule& one, const DeviceRule& other);
+
+// Of devices' mutes, those that have no rule left once `gone` make way for `added`. Such a mute would hide the next
+// limit with its title. `registry` still has the rules from before the change.
+std::vector<Mute> outdated_mutes(std::span<const Mute> mutes, const Registry& registry,
+                                 std::span<const DeviceRule> gone, std::span<const DeviceRule> added);
 
 // The sites at which the hours of a rule for entries would have no time zone: the one that it names, or else those
 // where it covers a device.

@@ -545,7 +545,16 @@ class Caretaker(unittest.TestCase):
 
         self.assertEqual(until(in_alarm, 'the alarm')[0]['alarms'][0]['title'], 'temperature_c above 30')
         limits = until(lambda: estate.api('devices', 'of-north', key='north/lobby')['limits'], 'the console has read the limit')
+
+        def is_muted():
+            return 'temperature_c above 30' in str(self.mutes())
+
+        self.act(
+            'mute', id=until(lambda: self.alarm('north', 'temperature_c above 30'), 'its card'), for_ms=600_000, why='Defrosting'
+        )
+        until(is_muted, 'the mute is listed')
         self.act('unlimit', key='north/lobby', id=limits[0]['id'])
+        until(lambda: not is_muted(), 'the mute ends with its limit')
         until(lambda: not self.alarm('north', 'temperature_c above 30'), 'the alarm ends with its limit')
 
 

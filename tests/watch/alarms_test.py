@@ -161,6 +161,18 @@ class Alarms(unittest.TestCase):
         self.assertRegex(world.run(*limit, '--above', '-5', '--remove').stdout, r'chest: c above -5 for 30 min\.?$')
         self.assertIn('ams/chest yet: c above -15', self.detectors().stderr)
 
+    def test_a_mute_ends_with_the_last_limit_that_it_covers(self):
+        limit, mute = ('device', 'set', 'ams/vat', '--field', 'c'), ('ams/vat', '--alarm', 'c')
+        world.run(*limit, '--above', '8')
+        world.run(*limit, '--below', '2')
+        self.say('ams/vat', c=5)
+        until(lambda: self.detectors().stdout.count('ams/vat\t') == 2, 'both limits are listed')
+        world.run('alert', 'mute', *mute, '--for', '1h', '--why', 'cleaning')
+        self.assertNotIn('mute', world.run(*limit, '--above', '9').stderr)
+        self.assertNotIn('mute', world.run(*limit, '--below', '2', '--remove').stderr)
+        self.assertIn('This ends 1 mute', world.run(*limit, '--remove').stderr)
+        self.assertIn('is not muted', world.run('alert', 'unmute', *mute, code=1).stderr)
+
     def test_a_night_rule_needs_a_zone(self):
         night = '--entry-between', '22:00-06:00'
         self.assertIn('ams has none', world.run('device', 'set', 'ams/', *night, code=2).stderr)
