@@ -3,7 +3,6 @@ import { ticks } from './chart.js';
 import { frame, height, width } from './frame.js';
 import { h } from './ui.js';
 
-const labelsMax = 12;
 let selection = null; // the label of the selected bar: it outlives a refresh
 
 const digits = (used) => (Math.abs(used) < 10 ? 3 : Math.abs(used) < 100 ? 1 : 0);
@@ -24,7 +23,9 @@ export const titleOf = (label) => `${dateOf(label, 0)} ${hourOf(label)}`.trim();
 const yearBefore = (label) => `${label.slice(0, 4) - 1}${label.slice(4)}`;
 
 function axis(bars) {
-  const every = Math.ceil(bars.length / labelsMax);
+  // A phone shows every second label. Only the names of months are short enough for six there.
+  const labelsMax = bars[0].label.length === 7 && bars.length <= 24 ? 12 : 8,
+    every = Math.ceil(bars.length / labelsMax);
   const text = (label) =>
     label.length === 7 && bars.length > 24 ? label : (bars.length <= 24 && hourOf(label)) || dateOf(label, 2);
   return h(

@@ -71,7 +71,8 @@ export function lastMonth(row) {
   if (!row) return '';
   const note = !row.has_total ? 'No meter marked' : row.read_ms === null && 'Reading…';
   if (note) return h('span', { class: 'muted' }, note);
-  const used = row.totals.filter((total) => total.field !== 'energy_returned_wh');
+  const used = row.totals.filter((total) => total.field !== 'energy_returned_wh'),
+    nothing = row.missing ? 'Not known' : 'No readings';
   return used.map(({ field, medium, unit, last_month }) =>
     h(
       'div',
@@ -79,7 +80,7 @@ export function lastMonth(row) {
       row.missing ? status('warning', 'Incomplete') : remarkOf(last_month),
       ' ',
       medium && h('span', { class: 'muted' }, `${totalName({ field, medium })} `),
-      totalLink(row.name, last_month.used === null ? 'No readings' : amount(last_month.used, unit), { field, medium }),
+      totalLink(row.name, last_month.used === null ? nothing : amount(last_month.used, unit), { field, medium }),
     ),
   );
 }

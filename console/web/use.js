@@ -94,7 +94,7 @@ function result(answer, days, place, by, context) {
     used = bars.filter((bar) => bar.use.used !== null);
   if (!keys.length) return h('p', { class: 'pages' }, 'No meter is marked for this total.');
   if (!used.length && bars.every((bar) => bar.year_before.used === null))
-    return [h('p', { class: 'pages' }, 'There are no readings in this period.'), notes(answer, place)];
+    return [!answer.missing && h('p', { class: 'pages' }, 'There are no readings in this period.'), notes(answer, place)];
   return [
     summary(answer, by, days),
     barChart(answer, context.redraw),

@@ -38,6 +38,13 @@ bool affects(const MissingPeriod& missing, meter::Span shown) {
   return missing.is_temporary() || (missing.from_ms < shown.to_ms && missing.to_ms > shown.from_ms);
 }
 
+// A viewer learns that the lake is out of reach, but not its address.
+std::string sentence_for(const Cluster& cluster, const MissingPeriod& missing) {
+  if (!cluster.options().shows) return missing.error().what;
+  return missing.sentence +
+         (missing.is_temporary() ? ": the server's history cannot be read now; tell your operator" : "");
+}
+
 }  // namespace
 
 Status read_numbers(Cluster& cluster, const NumberSearch& search, const TakeNumber& take, Unread& missing) {
@@ -49,7 +56,7 @@ Status read_numbers(Cluster& cluster, const NumberSearch& search, const TakeNumb
   std::erase_if(lacked, [&search](const MissingPeriod& one) { return !affects(one, search.shown); });
   if (const auto period = as_one(lacked);
       period && (!missing.makes_incomplete || (missing.has_only_expired && period->makes_incomplete())))
-    missing = {cluster.options().shows ? period->sentence : period->error().what, period->makes_incomplete(),
+    missing = {sentence_for(cluster, *period), period->makes_incomplete(),
                period->kind == MissingPeriod::Kind::expired};
   TRY(read_numbers_in_log(*history, cluster, search, take));
   const auto take_row = [&take](const ArchivedNumber& number) {

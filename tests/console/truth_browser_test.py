@@ -293,6 +293,53 @@ def test_a_muted_device_in_alarm_with_long_names_fits_a_phone(page):
     assert "'=Cold store" in [row['given_room'] for row in page.download('devices-Asia-Tokyo.csv')]
 
 
+def test_the_bar_of_what_is_there_says_how_old_it_is(page):
+    page.open('sites/plain', r'Checked (just now|.+ ago)\.')
+
+
+def test_a_logbook_warns_neither_of_the_future_nor_at_night_of_a_loss_by_day(page):
+    day = datetime.now(ZONE).date() - timedelta(days=3)
+    noon, since = int(datetime.combine(day, time(12), ZONE).timestamp() * 1000), now_ms() - 20 * DAY
+    report = {'site': 'nyc', 'run': '1', 'hearing': {'box': 'b1', 'since': since, 'new': True, 'periods': []}}
+    told = {'report/nyc': {'received_ms': now_ms(), 'report': report}, f'delivered/nyc/b1-{since}': {'until_ms': now_ms()}}
+    world.topic('edgelog.sites', [(key, {'v': 1, **value}) for key, value in told.items()])
+    loss = {'agent': 'nyc', 'reason': 'queue_overflow', 'stream': '*', 'count_max': 5, 'first_ts': noon, 'last_ts': noon + HOUR}
+    world.topic('edgelog.gaps', [('nyc', loss)])
+    until(lambda: 'lost' in [one['state'] for one in world.api('losses/nyc', from_ms=since)['periods']], 'the loss is known')
+
+    def warnings(query):
+        page.driver.get('about:blank')
+        page.open(f'logbook/nyc?{query}', r'\d lines?')
+        answered = 'return performance.getEntriesByType("resource").some((one) => one.name.includes("/losses/nyc"))'
+        until(lambda: page.run(answered), 'the losses are read')
+        page.run('return new Promise((done) => setTimeout(() => requestAnimationFrame(done), 200))')
+        return page.text('.logbook .troubles')
+
+    days = f'period=dates&since={day}&until={day + timedelta(days=5)}'
+    by_day = warnings(days)
+    assert 'This site lost events' in by_day and 'yet to confirm' not in by_day
+    assert 'lost events' not in warnings(f'{days}&show=night')
+
+
+def test_the_card_of_a_flapping_alarm_says_that_it_is_off(page):
+    def report(is_wet):
+        world.topic('climate', [event('plain/sump', now_ms(), water_leak=is_wet)])
+
+    def states():
+        return [alarm['still_on'] for alarm in world.api('alarms', site='plain')['alarms']]
+
+    for _ in range(8):
+        report(True)
+        until(lambda: states() == [True], 'it is on')
+        report(False)
+        until(lambda: True not in states(), 'it is off')
+        if states():
+            break
+    page.open('sites/plain', 'It is off now')
+    report(True)
+    until(lambda: 'It is off now' not in page.text('main'), 'the card follows its device')
+
+
 def test_a_dead_service_is_a_fault_on_every_page_that_could_show_it(page):
     world.topic('readings', [event('nyc/meter', now_ms() - MINUTE, n=1)] * 4)
     world.commit('billing', 'readings', [0])

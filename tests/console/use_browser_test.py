@@ -1,6 +1,7 @@
 """A viewer's questions about energy and cold rooms take three taps. With SCREENSHOTS=DIR it saves each answer."""
 
 import itertools
+from datetime import datetime, timedelta
 
 import pytest
 
@@ -166,6 +167,17 @@ def test_a_file_of_months_opens_with_its_last_month(page):
     page.shows(r'January 2024 to December 2024\s+78\skWh\s+in 12 months\s+December')
 
 
+@pytest.mark.parametrize(('by', 'days'), [('month', 330), ('month', 1100), ('day', 200)])
+def test_the_dates_under_the_bars_fit_a_phone(page, by, days):
+    today = datetime.now(campus.ZONE).date()
+    page.start(390)
+    page.run('location.hash = arguments[0]', f'#/use/library?by={by}&since={today - timedelta(days)}&until={today}')
+    boxes = """return [...document.querySelectorAll(".usage .times text")].map((one) => one.getBoundingClientRect())
+        .filter((box) => box.width).flatMap((box) => [box.left, box.right])"""
+    edges = [0, *until(lambda: page.run(boxes), 'the bars are drawn'), 390]
+    assert len(edges) >= 8 and edges == sorted(edges)
+
+
 def test_an_imported_thermometer_has_a_chart(page):
     rows = ''.join(f'2024-03-{day:02}T08:00Z,{10 + day}\n' for day in range(1, 11))
     file = write_text(estate.folder / 'attic.csv', f'time,temperature_c\n{rows}')
@@ -178,7 +190,7 @@ def test_an_imported_thermometer_has_a_chart(page):
 
 
 def test_a_quiet_meter_stays_listed_and_keeps_its_tab(page):
-    """It comes last, because it empties the log."""
+    """It comes late, because it empties the log."""
     estate.send('north', *({'stream': 'climate', 'device': 'retired', 'energy_wh': wh} for wh in (5000, 8000)))
     until(lambda: '8000' in str(estate.api('devices', 'admin', key='north/retired', values=1)['devices']), 'it is listed')
     campus.leave_to_lake(estate.lake, topic='climate')
@@ -187,3 +199,11 @@ def test_a_quiet_meter_stays_listed_and_keeps_its_tab(page):
     page.shows(r'3\skWh\s+in 1 month')
     page.run('location.hash = "#/devices/north%2Fretired"')
     page.shows(r'Devices /[^]*3\skWh\s+in 1 month')
+
+
+def test_a_lake_that_is_down_is_not_taken_for_a_building_without_readings(page):
+    estate.lake.stop()
+    page.start(390)
+    page.run('location.hash = "#/use/town-hall?by=day"')
+    page.shows('history cannot be read now')
+    assert 'no readings' not in page.run('return document.body.innerText')
