@@ -66,6 +66,20 @@ std::string sites_in_view(const Snapshot& own) {
   return names.empty() ? "(none)" : trail_sites(names);
 }
 
+Status write_act(Cluster& cluster, const Act& act) {
+  const auto write = [&](const std::string& topic, const std::string& key,
+                         const std::optional<std::string>& value) -> Status {
+    TRY(cluster.refresh(topic));
+    TRY(cluster.topic(topic));
+    TableWriter writer(cluster, topic);
+    writer.put(key, value);
+    return writer.flush();
+  };
+  TRY(write(act.topic, act.key, act.value));
+  for (const auto& [topic, key] : act.then_removed) TRY(write(topic, key, std::nullopt));
+  return Ok{};
+}
+
 }  // namespace
 
 http::Answer Api::answer(const http::Request& request) {
@@ -147,8 +161,15 @@ Status Api::perform(const ApiRoute& route, Visit& visit) {
     if (recorded.error().code == Code::full) return recorded.error();
     return Error{Code::io, "Nothing can be changed while the audit trail cannot be written: " + recorded.error().what};
   }
-  const Status written = write_act(act);
+  Cluster cluster(state_.watcher.options().cluster);
+  const Status written = write_act(cluster, act);
+  Status confirmed = written && act.confirm ? act.confirm(cluster) : Ok{};
   state_.watcher.refresh_soon();
+  if (!confirmed) {
+    entry.detail += "; taken back";
+    recorder_.record_soon(std::move(entry));
+    return confirmed;
+  }
   if (written) return Ok{};
   LOG(warning, "cannot write what {} has changed: {}", printable(entry.user), written.error().what);
   entry.detail += "; not confirmed by the log";
@@ -157,21 +178,6 @@ Status Api::perform(const ApiRoute& route, Visit& visit) {
                fmt::format("The log has not confirmed this change. Try again. If that fails too, tell your operator "
                            "that the console cannot write {}.",
                            act.topic)};
-}
-
-Status Api::write_act(const Act& act) const {
-  Cluster cluster(state_.watcher.options().cluster);
-  const auto write = [&](const std::string& topic, const std::string& key,
-                         const std::optional<std::string>& value) -> Status {
-    TRY(cluster.refresh(topic));
-    TRY(cluster.topic(topic));
-    TableWriter writer(cluster, topic);
-    writer.put(key, value);
-    return writer.flush();
-  };
-  TRY(write(act.topic, act.key, act.value));
-  for (const auto& [topic, key] : act.then_removed) TRY(write(topic, key, std::nullopt));
-  return Ok{};
 }
 
 // Events are shown only once the trail has the request. The state of the fleet is shown even while the log is down.

@@ -21,7 +21,6 @@ class Api {
   http::Answer follow(http::Request request, Visitor visitor);
   bool await_news(const Awaited& awaited, const Session& session, Instant deadline);
   Status perform(const ApiRoute& route, Visit& visit);
-  Status write_act(const Act& act) const;
   Status record(const ApiRoute& route, const Visit& visit, const Snapshot& all);
 
   ConsoleState& state_;

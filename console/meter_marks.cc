@@ -3,6 +3,8 @@
 
 #include "common/uplink/names.h"
 #include "console/meters.h"
+#include "ops/kafka/replacements.h"
+#include "ops/kafka/table_writer.h"
 #include "ops/use/calendar.h"
 
 namespace edgelog::ops::console {
@@ -46,6 +48,42 @@ Status read_membership(const Visit& visit, const Object& form, MeterMark& mark) 
   return Ok{};
 }
 
+// A reader's SQL learns of replacements from the watcher. So the console keeps none that the watcher has not passed on.
+Error watcher_is_needed() {
+  return {Code::io,
+          "Nothing was changed, because the watcher has not passed this on to queries, and their figures would differ "
+          "from these. Try again later, or ask your operator to check `edgelog watch`."};
+}
+
+// The mark that restores what is stored now for the time of this one's replacement.
+MeterMark stored_mark(const Visit& visit, MeterMark mark) {
+  const meter::Replacements stored = visit.console.devices.meter_marks(mark.site)[mark.meter].replaced;
+  const auto found = std::ranges::find(stored, mark.replacement->at_ms, &meter::Replacement::at_ms);
+  mark.is_set = found != stored.end();
+  if (mark.is_set) mark.replacement = *found;
+  return mark;
+}
+
+bool is_passed_on(const Cluster& cluster, const MeterMark& mark) {
+  const auto list = ReplacementList::read(cluster);
+  if (!list) return false;
+  const std::span<const meter::Replacement> known = list->of(mark.meter);
+  const auto found = std::ranges::find(known, mark.replacement->at_ms, &meter::Replacement::at_ms);
+  return found == known.end() ? !mark.is_set : mark.is_set && *found == *mark.replacement;
+}
+
+Status confirm_replacement(Cluster& cluster, const MeterMark& mark, const std::string& value_before) {
+  constexpr Duration timeout = seconds(15);  // The page waits 30.
+  for (const Instant deadline = io::boottime_now() + timeout; io::boottime_now() < deadline;) {
+    cluster.pause(milliseconds(500));
+    if (is_passed_on(cluster, mark)) return Ok{};
+  }
+  TableWriter writer(cluster, devices_topic);
+  writer.put(mark.record_key(), value_before);
+  TRY(writer.flush());
+  return watcher_is_needed();
+}
+
 }  // namespace
 
 // The trail holds no device's name, since it may be a person's.
@@ -59,10 +97,16 @@ Result<Act> plan_meter_mark(Visit& visit, const Object& form) {
   TRY(form.has("replaced_ms") ? read_replacement(form, mark) : read_membership(visit, form, mark));
   TRY(check_room_for(visit, mark));
   visit.entry.topic = mark.meter.topic;
-  return Act{devices_topic, mark.record_key(), mark.record_value(visit.visitor.name),
-             fmt::format("{} a meter as {}", mark.is_set ? "marked" : "unmarked",
-                         mark.replacement ? "replaced" : "a part of the total"),
-             "Saved."};
+  Act act{devices_topic, mark.record_key(), mark.record_value(visit.visitor.name),
+          fmt::format("{} a meter as {}", mark.is_set ? "marked" : "unmarked",
+                      mark.replacement ? "replaced" : "a part of the total"),
+          "Saved."};
+  if (!mark.replacement) return act;
+  if (visit.snapshot.watch.stopped(visit.snapshot.at_ms)) return watcher_is_needed();
+  act.confirm = [mark, before = stored_mark(visit, mark).record_value(visit.visitor.name)](Cluster& cluster) {
+    return confirm_replacement(cluster, mark, before);
+  };
+  return act;
 }
 
 }  // namespace edgelog::ops::console

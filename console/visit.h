@@ -46,6 +46,7 @@ struct Act {
   std::string detail;                                                  // for the audit trail
   std::string message;                                                 // for the caretaker
   std::vector<std::pair<std::string, std::string>> then_removed = {};  // the topics and keys of what it outdates
+  std::function<Status(Cluster&)> confirm = {};  // Waits for it to take effect, or else takes it back and says why.
 };
 
 // A search that has reached the end of its topic without finding anything.

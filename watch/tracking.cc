@@ -8,6 +8,7 @@
 #include "ops/kafka/follower.h"
 #include "ops/kafka/replacements.h"
 #include "ops/kafka/table_writer.h"
+#include "ops/kafka/undone.h"
 #include "ops/model/format.h"
 #include "ops/model/object.h"
 #include "watch/board.h"
@@ -84,8 +85,11 @@ class Tracking {
     return devices_.flush();
   }
 
-  // A failure must not stop the watching of devices.
+  // A failure must not stop the watching of devices. If the topic was deleted, it gets all of them again.
   void publish_replacements() {
+    const auto topic = cluster_.topic(undone_topic);
+    const Uuid id = topic ? topic->id : Uuid{};
+    has_new_replacements_ |= std::exchange(undone_id_, id) != id;
     if (!has_new_replacements_ || io::boottime_now() < publishing_due_) return;
     const Status published = ReplacementList::publish(cluster_, marks_);
     has_new_replacements_ = !published;
@@ -183,6 +187,7 @@ class Tracking {
   json::Reader json_;
   MeterMarks marks_;
   bool has_new_replacements_ = false;
+  Uuid undone_id_{};
   Instant publishing_due_{};
   Instant current_at_ = never;  // when it last had read everything
   bool knows_all_ = false;      // the tracker has had all events once, and was told which sites are present

@@ -312,12 +312,19 @@ Status user_describe(Call& call) {
   return Ok{};
 }
 
+// On Apache Kafka a reader needs them before the topic exists, or it could not tell that no meter was replaced.
+bool needs_undone_rights(Cluster& cluster) {
+  if (cluster.topic(undone_topic)) return true;
+  const auto is_our_broker = brokers_protect_trail(cluster);
+  return is_our_broker && !*is_our_broker;
+}
+
 Status user_add(Call& call) {
   const std::string& name = call.words[0];
   auto wanted = wanted_rights(call);
   if (!wanted) return wanted.error();
   TRY(call.await_cluster());
-  if (call.cluster().topic(undone_topic)) wanted->merge(importing::missing_undone_rights(*wanted));
+  if (needs_undone_rights(call.cluster())) wanted->merge(importing::missing_undone_rights(*wanted));
   auto prepared = prepare_change(call, *wanted);
   if (!prepared) return prepared.error();
   UserChange& change = *prepared;

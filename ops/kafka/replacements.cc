@@ -26,7 +26,7 @@ std::string replacements_value(const meter::Replacements& replaced) {
 
 }  // namespace
 
-// Asking for the topic by name would be a refusal in the audit trail for as long as it does not exist.
+// Apache Kafka hides the topic from a login that may not read it. Only asking by name tells that from an empty list.
 Result<ReplacementList> ReplacementList::read(const Cluster& like) {
   ClusterOptions options = like.options();
   options.shows = {};
@@ -41,7 +41,11 @@ Result<ReplacementList> ReplacementList::read(const Cluster& like) {
       list.by_record_key_[key].push_back(replacement_in(one));
     return true;
   };
-  Status read = cluster.retrying([&cluster] { return cluster.refresh(); });
+  Status read = cluster.retrying([&cluster] { return cluster.refresh(undone_topic); });
+  if (const auto topic = cluster.topic(undone_topic); read && !topic && topic.error().code != Code::not_found)
+    read = Error{topic.error().code, fmt::format("this login may not read {}; ask your administrator to repeat "
+                                                 "`edgelog user add` for it, or to grant it Read on that topic",
+                                                 undone_topic)};
   if (read) read = Follower(cluster, undone_topic).read_on(take);
   if (!read) return Error{read.error().code, "cannot tell which meters were replaced: " + read.error().what};
   return list;

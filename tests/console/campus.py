@@ -47,6 +47,7 @@ def start_watch():
     login = '--brokers', estate.log.brokers, '--kafka-config', estate.log.config('watch')
     watch = estate.start('watch', estate.bin / 'edgelog', 'watch', *login, '--admin', f'127.0.0.1:{BASE + 830}')
     until(lambda: 'edgelog.devices' in estate.edgelog('topic', 'list', '--show', 'all', '--names'), watch.tail)
+    return watch
 
 
 def office(kw, days, every_ms):

@@ -18,6 +18,7 @@ from tests.console.campus import (
     office,
     ranking,
     start_lake,
+    start_watch,
 )
 from tests.support import harness
 from tests.support.estate import basic, estate, until, write_text
@@ -214,9 +215,11 @@ def test_a_caretaker_marks_the_total_and_a_replaced_meter():
     until(lambda: bars('own-c', until='2024-01-31') == {'2024-01': 5010}, 'the meter makes the total')
     step = chart('own-c', until='2024-01-31')['steps'][0]
     assert (step['kind'], step['size']) == ('huge_rise', 5001)
+    watch = start_watch()
     for is_set, used in ((True, 9), (False, 5010)):
         assert mark('own-c', replaced_ms=step['at_ms'], set=is_set) == 200
         until(lambda used=used: bars('own-c', until='2024-01-31') == {'2024-01': used}, 'the mark applies')
+    watch.stop()
     assert [mark('own-c', user='caretaker'), mark('own-c', topic='doors'), mark('own-c', key='other/main')] == [403, 404, 400]
 
 
@@ -307,6 +310,6 @@ def test_the_lake_and_the_log_give_one_total_and_a_missing_lake_is_named():
     assert bars('own-lake', until='2024-01-31') == {'2024-01': 20}, chart('own-lake', until='2024-01-31')['missing']
     lake.stop()
     assert 'cannot check the file against the lake' in take('live', around_now)
-    assert 'missing' in chart('own-lake', until='2024-01-31')['missing']
+    assert "missing: the server's history cannot be read now" in chart('own-lake', until='2024-01-31')['missing']
     estate.api('use-csv/own-lake', 'keeper', 503, until='2024-01-31')
     assert 'missing' in estate.api('use-csv/own-lake', 'keeper', until='2024-01-31', partial='true')['missing']

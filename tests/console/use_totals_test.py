@@ -2,6 +2,7 @@
 
 import json
 import math
+import signal
 from datetime import date, timedelta
 
 import pytest
@@ -16,7 +17,7 @@ from tests.support.world import now_ms
 def opened():
     with estate.opened(harness.options.bin, harness.options.log):
         estate.edgelog('topic', 'create', 'energy', '--partitions', '1')
-        start_watch()
+        estate.watch = start_watch()
         estate.add_user('keeper', 'caretaker', '--sites', '*', '--topics', '*')
         yield
 
@@ -162,9 +163,44 @@ def test_a_replacement_of_a_monthly_meter_is_flagged_until_both_readings_make_it
     estate.add_user(f'reader-{first}', 'reader', '--topics', 'energy')
     sql = f"SELECT sum(consumption(energy_wh)) / 1000 AS kwh FROM energy WHERE site = '{site}'"
     flags = '--from', '2025-03-01', '--to', '2025-04-01', '--zone', 'Europe/Amsterdam', '--json'
-    until(lambda: json.loads(estate.edgelog('query', sql, *flags, user=f'reader-{first}')) == {'kwh': 1000}, 'SQL agrees')
+    assert json.loads(estate.edgelog('query', sql, *flags, user=f'reader-{first}')) == {'kwh': 1000}
     assert mark(site, replaced_ms=ms('2025-03-16'), set=False) == 200
-    until(lambda: json.loads(estate.edgelog('query', sql, *flags)) != {'kwh': 1000}, 'SQL forgets it')
+    assert json.loads(estate.edgelog('query', sql, *flags)) != {'kwh': 1000}
+
+
+@pytest.mark.full
+def test_a_replacement_that_the_watcher_does_not_pass_on_is_taken_back():
+    meter('unheard', 'main', '2025-01-01', 31, '--total')
+    await_meters('unheard', 1)
+    told = {'replaced_ms': ms('2025-01-10T12:00'), 'old_last': 1000, 'new_first': 0}
+    assert mark('unheard', **told) == 200
+
+    def replacements():
+        return estate.api('use/unheard', 'admin')['meters'][0]['replacements']
+
+    until(lambda: replacements() == [told], 'the console has it')
+    estate.watch.child.send_signal(signal.SIGSTOP)
+    try:
+        assert mark('unheard', **{**told, 'old_last': 2000}) == 503
+    finally:
+        estate.watch.child.send_signal(signal.SIGCONT)
+    until(lambda: replacements() == [told], 'the earlier readings are back')
+    estate.await_entry(user='keeper', detail='taken back')
+    until(lambda: mark('unheard', **told, set=False) == 200, 'the watcher is back')
+
+
+@pytest.mark.parametrize(
+    ('days', 'flagged'),
+    [
+        (('01-01', '02-01', '02-28', '04-01', '05-01', '06-01'), ['2025-02', '2025-03']),
+        (('01-01', '01-31', '02-28', '03-31', '04-30', '05-31', '06-30'), []),
+    ],
+)
+def test_a_month_that_is_a_day_short_is_flagged_but_not_one_that_is_only_shifted(days, flagged):
+    site = f'by-hand-{len(days)}'
+    import_rows(site, [(ms(f'2025-{day}'), 900 + (ms(f'2025-{day}') - ms('2025-01-01')) // HOUR) for day in days], '--total')
+    await_meters(site, 1)
+    assert doubts(site, '2025-02-01', '2025-05-31') == flagged
 
 
 @pytest.mark.parametrize('field', ['used_wh', 'energy_wh'])
@@ -220,3 +256,12 @@ def test_imported_thermometers_are_listed_for_those_who_see_their_site_and_topic
     ]
     estate.api('meters/rooms', 'blind', 404)
     assert estate.api('devices', 'admin', site='rooms')['matching'] == 0
+
+
+def test_the_watcher_passes_replacements_on_again_if_their_topic_is_deleted():
+    """It comes last, because undone imports then count again."""
+    meter('again', 'main', '2025-01-01', 31, '--total')
+    await_meters('again', 1)
+    assert mark('again', replaced_ms=1234567) == 200
+    estate.edgelog('topic', 'delete', 'edgelog.undone', '--yes')
+    until(lambda: '1234567' in estate.run('consume', 'edgelog.undone', '--from', 'start').stdout, 'readers know it again')

@@ -40,21 +40,38 @@ def check_password_file_under_sudo(log, folder):
     log.edgelog('user', 'remove', 'analyst', '--yes')
 
 
+def check_reader_of_replacements(log, user):
+    """A login that cannot tell whether a meter was replaced gets no figure."""
+    log.edgelog('topic', 'create', 'counters')
+    log.edgelog('produce', 'counters', '--key', 'ams/main', lines='{"energy_wh":1}\n{"energy_wh":3}\n')
+    query = 'query', 'SELECT sum(consumption(energy_wh)) AS wh FROM counters'
+    log.edgelog('user', 'add', user, '--role', 'reader', '--topics', 'counters', '--replace')
+    assert log.edgelog(*query, user=user).split() == ['wh', '2']
+    with log.connect('admin') as client:
+        topic, literal, every_operation, deny = 2, 3, 2, 2
+        rule = {'type': topic, 'name': 'edgelog.undone', 'pattern': literal, 'principal': f'User:{user}', 'host': '*'}
+        client.call('CreateAcls', 3, acls=[{**rule, 'operation': every_operation, 'permission': deny}])
+    wait_until(lambda: 'deny' in log.edgelog('user', 'describe', user), 'the rule applies')
+    assert 'may not read edgelog.undone' in log.edgelog(*query, user=user, code=1)
+    log.edgelog('topic', 'delete', 'counters', '--yes')
+
+
 def users(log, folder):
     log.edgelog('topic', 'create', 'meters')
     file = folder / 'made.password'
     add = ('user', 'add', 'billing', '--role', 'reader', '--topics', 'meters,site-*', '--password-file', file)
-    assert log.edgelog(*add) == 'Created user billing: 5 rights added, 0 removed\n'
+    own = [] if isinstance(log, SecuredBroker) else ['edgelog.undone']  # Our broker lets every reader read it.
+    assert log.edgelog(*add) == f'Created user billing: {5 + len(own)} rights added, 0 removed\n'
     password = file.read_text()
     assert len(password) > 30 and file.stat().st_mode & 0o077 == 0
     assert log.edgelog(*add) == 'Updated user billing: 0 rights added, 0 removed\n' and file.read_text() == password
-    assert 'billing\tyes\tmeters, site-*\t-\tbilling*\n' in log.edgelog('user', 'list')
+    assert f'billing\tyes\t{", ".join([*own, "meters", "site-*"])}\t-\tbilling*\n' in log.edgelog('user', 'list')
 
     assert 'to the one in' in log.edgelog('user', 'password', 'billing', '--password-file', log.password_file('billing'))
     assert 'lacks the right' in log.edgelog('produce', 'meters', user='billing', lines='1\n', code=1)
     assert 'may not manage users' in log.edgelog('user', 'list', user='billing', code=1)
     replaced = log.edgelog('user', 'add', 'billing', '--role', 'writer', '--topics', 'meters', '--replace')
-    assert '2 rights added, 4 removed' in replaced
+    assert f'2 rights added, {4 + len(own)} removed' in replaced
     log.edgelog('produce', 'meters', user='billing', lines='2\n')
     assert 'lacks the right' in log.edgelog('consume', 'meters', user='billing', code=1)
     assert log.edgelog('consume', 'meters', '--values') == '2\n'
@@ -91,6 +108,7 @@ def users(log, folder):
     )
     assert 'Created user jürgen' in foreign.stdout and 'is not ASCII' in foreign.stderr
     log.edgelog('user', 'remove', 'jürgen', '--yes')
+    check_reader_of_replacements(log, 'billing')
     assert '--yes' in log.edgelog('user', 'remove', 'billing', code=2)
     log.edgelog('user', 'remove', 'billing', '--yes')
     assert 'there is no user' in log.edgelog('user', 'describe', 'billing', code=1)
