@@ -131,15 +131,15 @@ class Everything:
         return [login for login in logins if not server.attempt(f'curl -fs -u {":".join(login)} 127.0.0.1:8090/api/v1/sites')[1]]
 
     def add_work(self, server: InstalledServer) -> None:
-        """Each server of a cluster gets the query and the sink."""
-        write(server, '/etc/edgelog/queries/warm.toml', QUERY)
-        write(
-            server,
-            '/etc/edgelog/connect.toml',
-            f'[sink.hook]\ntopics = ["warm"]\nurl = "{self.receiver.url}/sink"\n',
-            append=True,
-        )
-        server.run('chmod 644 /etc/edgelog/queries/*; systemctl enable --now edgelog-streams; systemctl restart edgelog-connect')
+        """Later servers get the query and the sink from the log, and inherit the connection."""
+        write(server, '/etc/edgelog/connections/hook.toml', f'url = "{self.receiver.url}/sink"\n')
+        server.run(f'chmod 640 /etc/edgelog/connections/hook.toml; edgelog apply {self.check_out(server)}')
+
+    def check_out(self, server: InstalledServer) -> str:
+        server.path('/var/pipeline/queries').mkdir(parents=True, exist_ok=True)
+        write(server, '/var/pipeline/queries/warm.toml', QUERY)
+        write(server, '/var/pipeline/connect.toml', '[sink.hook]\nconnection = "hook"\ntopics = ["warm"]\n')
+        return '/var/pipeline'
 
     def await_post(self, server: InstalledServer, path: str, *words: str) -> None:
         def state() -> str:
@@ -167,6 +167,7 @@ class Everything:
         yield 'names', 'Great hall' in json.dumps(api(server, 'carer', 'devices?key=north/hall'))
         yield 'marks', [meter['key'] for meter in api(server, 'carer', 'meters/north')['meters'] if meter['makes_total']]
         yield 'declarations', 'invoices' in server.attempt('edgelog flow --json')[0]
+        yield 'pipeline', 'equals the folder' in server.run(f'edgelog plan {self.check_out(server)}')
         yield 'open alarms', [one['id'] for one in rows(server, 'edgelog alert list --text Smoke')]
 
     def answers(self, server: InstalledServer) -> Json:
@@ -189,4 +190,3 @@ class Everything:
             server.run('rm /etc/edgelog/backup.toml')  # as on a machine that the test has not prepared
             told = server.run(re.findall(rf'edgelog setup {server.host} --join \S+', printed)[0])
             self.case.assertRegex(told, '(?s)energy: fetched 12 rows.*every night into /var/backups/nightly')
-            self.add_work(server)

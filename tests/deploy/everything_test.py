@@ -20,6 +20,7 @@ ASKED = {
     'edgelog.connect.erasures': 'erasures',
     'edgelog.connect.lakes': 'energy',
     'edgelog.devices': 'names',
+    'edgelog.pipeline': 'pipeline',
     'edgelog.sites': 'sites',
     'edgelog.undone': 'water',
     'edgelog.watch': 'imports',
