@@ -63,15 +63,23 @@ class CounterBars {
     bar.used = bar.used.value_or(0);
     for (std::size_t i = first; i < end; ++i) add_step(bar, span, i, has_intervals);
     const std::int64_t excess_ms = own.length_ms() == span.length_ms() ? excess_of(first, end, span, *bar.used) : 0;
-    if (first < end && (excess_ms > 0 || misplaces(first, own.from_ms, span, *bar.used)) && steps_[first].used > 0)
-      bar.add_remark({"pause", steps_[first].time.to_ms, *steps_[first].used});
-    if (end == 0 || has_part_of_next) return;
-    const bool lacks_rest =
-        end < steps_.size() ? misplaces(end, own.to_ms, span, *bar.used) : !has_intervals && ends_early(span);
-    if (lacks_rest || excess_ms < 0) bar.add_remark({"silence", steps_[end - 1].time.to_ms});
+    if (first < end && steps_[first].used > 0) check_start(bar, span, first, excess_ms > 0);
+    if (end > 0 && !has_part_of_next) check_end(bar, span, end, excess_ms < 0, has_intervals);
   }
 
  private:
+  void check_start(Bar& bar, Span span, std::size_t first, bool is_too_long) const {
+    if (is_too_long || misplaces(first, span.within(charting_.service.counted).from_ms, span, *bar.used))
+      bar.add_remark({"pause", steps_[first].time.to_ms, steps_[first].used.value_or(0)});
+  }
+
+  void check_end(Bar& bar, Span span, std::size_t end, bool is_too_short, bool has_intervals) const {
+    const bool lacks_rest = end < steps_.size()
+                                ? misplaces(end, span.within(charting_.service.counted).to_ms, span, *bar.used)
+                                : !has_intervals && ends_early(span);
+    if (is_too_short || lacks_rest) bar.add_remark({"silence", steps_[end - 1].time.to_ms});
+  }
+
   std::size_t first_step_from(std::int64_t ms) const {
     const auto booked = [](const TimedStep& step) { return booked_at(step.time.to_ms); };
     return static_cast<std::size_t>(std::ranges::lower_bound(steps_, ms, {}, booked) - steps_.begin());
