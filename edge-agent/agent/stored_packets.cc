@@ -130,6 +130,7 @@ std::optional<std::vector<std::uint32_t>> StoredPackets::matches(std::span<const
   return digests;
 }
 
+// A short run proves nothing, since new messages may repeat it by chance.
 // Where new messages have the same ids, the proof must be stronger: a counter may come round together with the ids.
 bool StoredPackets::needs_longer(std::span<const Packet> run, bool is_complete) {
   const Packet& first = run.front();
@@ -145,9 +146,9 @@ bool StoredPackets::needs_longer(std::span<const Packet> run, bool is_complete) 
   for (const Place& place : places) {
     const auto digests = matches(run, place.age);
     has_place = has_place || digests;
-    if (!digests || !is_due) continue;
+    if (!digests || !is_due || digests->size() < run_wanted) continue;
     const bool repeats = std::set(digests->begin(), digests->end()).size() < digests->size();
-    if ((may_be_next && (digests->size() < run_wanted || !repeats)) || !is_unique(*digests)) continue;
+    if ((may_be_next && !repeats) || !is_unique(*digests)) continue;
     places_ = {{place.age + 1, true}};  // as if the message before it had passed there
     return false;
   }
