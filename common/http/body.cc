@@ -9,6 +9,7 @@
 
 #include "common/base/assert.h"
 #include "common/text/strings.h"
+#include "common/text/utf8.h"
 
 namespace edgelog::http {
 namespace {
@@ -56,6 +57,13 @@ bool looks_like_text(std::string_view bytes) {
       bytes, [](char c) { return static_cast<unsigned char>(c) >= ' ' || c == '\t' || c == '\r' || c == '\n'; });
 }
 
+// A short deflate stream that is cut off often has no control character either. But it is no UTF-8, and does not
+// begin as JSON, XML or multipart in another encoding does.
+bool looks_like_document(std::string_view bytes) {
+  bytes.remove_prefix(std::min(bytes.find_first_not_of(" \t\r\n"), bytes.size()));
+  return text::is_utf8(bytes) || bytes.find_first_of("{[<") == 0 || bytes.starts_with("--");
+}
+
 // Decodes a body that is marked as compressed. Some door terminals mark plain bodies so, and a raw deflate stream may
 // begin with any letter. So a body counts as plain if it begins with text, and its first kilobyte does not inflate.
 class MarkedBody {
@@ -78,7 +86,7 @@ class MarkedBody {
     if (probe.empty() || !looks_like_text(probe.substr(0, text_bytes))) return false;
     Inflater trial(may_be_raw_);
     if (!trial.feed(probe, [](std::string_view) { return true; })) return true;
-    return !trial.complete() && looks_like_text(probe);
+    return !trial.complete() && looks_like_text(probe) && (probe.size() == probe_bytes || looks_like_document(probe));
   }
   bool decide() {
     decided_ = true;

@@ -37,7 +37,7 @@ from tests.support import harness
 ROOT = harness.ROOT
 
 AGENT = 'posting-1'
-TOPICS = ('forms', 'keys', 'logins', 'full', 'kills', 'pictures', 'refusals', 'gzip', 'queries', 'telegraf', 'bells')
+TOPICS = ('forms', 'keys', 'logins', 'full', 'kills', 'pictures', 'refusals', 'gzip', 'queries', 'telegraf', 'bells', 'latin')
 SECONDS = 300  # for any one step on a busy machine
 MIB = 1 << 20
 
@@ -159,8 +159,8 @@ class Posting(unittest.TestCase):
         self.assertEqual(self.post(path, b''.join(members), coding)[0], 200)
         for window in zlib.MAX_WBITS, -zlib.MAX_WBITS:
             body = zlib.compress(b'{"i":2}', wbits=window)
-            statuses = [self.post(path, one, {'Content-Encoding': 'deflate'})[0] for one in (body[:-2], body)]
-            self.assertEqual(statuses, [400, 200])
+            statuses = [self.post(path, one, {'Content-Encoding': 'deflate'})[0] for one in (body[:5], body[:-2], body)]
+            self.assertEqual(statuses, [400, 400, 200])
         self.assertEqual(self.events('gzip'), [*events, {'i': 2}, {'i': 2}])
 
     def test_a_query_keeps_every_value(self) -> None:
@@ -183,12 +183,17 @@ class Posting(unittest.TestCase):
                 self.assertEqual(answer.status, status, answer.read())
         self.assertEqual(self.events('bells'), [{}, {'i': '1'}, {'a': 1, 'i': '2'}])
 
+    def test_a_form_that_does_not_fit_its_encoding_is_stored(self) -> None:
+        self.start()
+        form = {'Content-Type': 'application/x-www-form-urlencoded'}
+        self.assertEqual(self.post('/events/latin/gate', 'who=J%FCrgen', form)[0], 200)
+        self.assertEqual(self.events('latin'), [{'who': 'J\ufffdrgen'}])
+
     def test_a_malformed_body_is_a_dead_letter(self) -> None:
         from tests.e2e.verify import read_topic
 
         self.start()
         bodies = {
-            'who=J%FCrgen': 'application/x-www-form-urlencoded',
             '--b\r\n\r\n{"door":2}': 'multipart/mixed; boundary=b',
             '[{"door":2},': 'application/json',
         }
