@@ -38,6 +38,7 @@ def test_a_search_for_a_neighbour_with_a_similar_name_reads_nothing():
             return estate.api('topics/climate/messages', 'keeper', key=key, **query)
 
         until(lambda: search('')['messages'], 'the console knows the import')
-        for key in ('nl', 'nl/', 'nl/a', 'nl/ams/', 'nl/ams/hall'):
+        for key in ('nl', 'nl*', 'nl/', 'nl/a*', 'nl/ams/', 'nl/ams/hall'):
             assert [message['key'] for message in search(key)['messages']] == ['nl/ams/hall']
+        assert search('nl/a')['messages'] == []
         assert [search(f'nl/{name}/', limit=0)['remaining'] for name in ('ams', 'rot', 'AMS')] == [1, 0, 0]
