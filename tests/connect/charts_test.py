@@ -170,7 +170,7 @@ class Service(harness.TestCase):
         service = self.start(
             'service', sys.executable, harness.ROOT / 'examples/pipeline/service.py', log.brokers, log.authority.file, password
         )
-        harness.wait_until(lambda: 'comfort' in log.edgelog('topic', 'list'), 'the new topic', 120, [service])
+        harness.wait_until(lambda: '\ncomfort\t' in log.edgelog('topic', 'list'), 'the new topic', 120, [service])
         consumer = Consumer({**admin, 'group.id': 'test', 'auto.offset.reset': 'earliest'})
         self.addCleanup(consumer.close)
         consumer.subscribe(['comfort'])
