@@ -133,12 +133,10 @@ std::string random_password() {
   return password;
 }
 
-// Salt and iterations are those that our broker shows for this name while it is no user. So a stranger sees no
-// difference, and setting the same password again changes nothing and closes no connection.
+// The salt is new each time, which ends the console's sessions. Salt and iterations have the form that our broker
+// shows for an unknown name, so one attempt does not tell a stranger whether the user exists.
 Status set_password(Cluster& cluster, const std::string& name, const std::string& password) {
   for (const sasl::Scram mechanism : sasl::scram_mechanisms) {
-    // A new salt ends the console's sessions. It has the form of an unknown user's, so that strangers see no
-    // difference.
     const sasl::Verifier decoy = sasl::decoy_verifier(mechanism, sasl::random_bytes(32), name);
     const std::string salted = sasl::salted_password(mechanism, password, decoy.salt, decoy.iterations);
     TRY(alter_credential(

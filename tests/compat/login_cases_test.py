@@ -88,13 +88,23 @@ class Cases(unittest.TestCase):
         self.assertEqual(self.scram('app', header='n,a=app,')[1], 0)
         self.assertEqual(self.scram('app', header='n,a=admin,')[1], LOGIN_FAILED)
 
-    def test_a_new_user_looks_as_before(self):
-        def shown():
-            return self.begin('n,,n=newcomer,r=abc')[1]['bytes'].split(b',')[1:]
+    def test_a_user_looks_like_an_unknown_name(self):
+        """Only the form can be the same: each password gets a new salt, by which the console ends old sessions."""
 
-        before = shown()
+        def shown():
+            salt, iterations = self.begin('n,,n=newcomer,r=abc')[1]['bytes'].split(b',')[1:]
+            self.assertRegex(base64.b64decode(salt[2:]), rb'\A[0-9a-z]{26}\Z')
+            self.assertEqual(iterations, b'i=4096')
+            return salt
+
+        self.assertEqual(shown(), shown())
         self.log.add_user('newcomer', 'reader', '--topics', '*')
-        self.assertEqual(shown(), before)
+        first = shown()
+        self.log.add_user('newcomer', 'reader', '--topics', '*')
+        self.assertEqual(shown(), first)
+        self.log.edgelog('user', 'remove', 'newcomer', '--yes')
+        self.log.add_user('newcomer', 'reader', '--topics', '*')
+        self.assertNotEqual(shown(), first)
 
     def test_only_another_password_closes_connections(self):
         self.log.add_user('clerk', 'reader', '--topics', '*')
