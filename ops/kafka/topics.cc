@@ -2,9 +2,11 @@
 
 #include <fmt/core.h>
 
+#include <algorithm>
 #include <cstdlib>
 
 #include "common/config/nearest.h"
+#include "common/wire/backup.h"
 #include "common/wire/create_partitions.h"
 #include "common/wire/create_topics.h"
 #include "common/wire/delete_topics.h"
@@ -12,6 +14,7 @@
 #include "common/wire/describe_log_dirs.h"
 #include "common/wire/incremental_alter_configs.h"
 #include "common/wire/list_offsets.h"
+#include "ops/kafka/reader.h"
 
 namespace edgelog::ops {
 namespace {
@@ -77,6 +80,63 @@ Status list_offsets(Cluster& cluster, std::vector<Topic>& topics, const OffsetQu
   return status;
 }
 
+// The answer of each partition, or `unknown` if it has none. `query.into` is Partition::start.
+Result<Offsets> answers_of(Cluster& cluster, const Topic& topic, const OffsetQuery& query) {
+  std::vector<Topic> topics{topic};
+  for (Partition& partition : topics[0].partitions) partition.start = unknown;
+  TRY(list_offsets(cluster, topics, query));
+  Offsets answers;
+  for (const Partition& partition : topics[0].partitions) answers.push_back(partition.start);
+  return answers;
+}
+
+Result<std::int64_t> search_by_reading(Cluster& cluster, const std::string& topic, Range range, std::int64_t time_ms) {
+  std::optional<std::int64_t> found;
+  const Reader::Visit check_time = [&](const EventView& event) {
+    if (event.time_ms >= time_ms) found = event.offset;
+    return !found;
+  };
+  Reader reader(cluster);
+  while (!found && range.size() > 0) TRY(reader.read_some(topic, range, check_time));
+  return found.value_or(range.to);
+}
+
+// Apache Kafka searches only the first segment that has ever held such a time, and finds nothing if DeleteRecords has
+// taken those records from it. Its greatest timestamp then contradicts that answer. Versions before 3.0 cannot tell it.
+Status mend_search(Cluster& cluster, const Topic& topic, std::int64_t time_ms, Offsets& found) {
+  constexpr std::int64_t greatest_timestamp = -3;  // KIP-734
+  if (time_ms >= wire::present_leader_epoch) return Ok{};
+  const auto epochs = answers_of(cluster, topic, {wire::present_leader_epoch, &Partition::start});
+  TRY(epochs);
+  if (std::ranges::count(*epochs, unknown) == 0) return Ok{};  // our own broker
+  const auto greatest =
+      answers_of(cluster, topic, {.time_ms = greatest_timestamp, .into = &Partition::start, .takes_timestamp = true});
+  if (!greatest) return greatest.error().code == Code::timeout ? Status(greatest.error()) : Status(Ok{});
+  // This search also sees open transactions, and what has arrived since the first one.
+  const auto again = answers_of(cluster, topic, {time_ms, &Partition::start});
+  const auto starts = answers_of(cluster, topic, {at_start, &Partition::start});
+  TRY(again);
+  TRY(starts);
+  for (std::size_t i = 0; i < found.size(); ++i) {
+    if (found[i] != unknown || (*again)[i] != unknown || (*greatest)[i] < time_ms) continue;
+    const Partition& partition = topic.partitions[i];
+    const auto offset = search_by_reading(cluster, topic.name, {partition.index, (*starts)[i], partition.end}, time_ms);
+    TRY(offset);
+    found[i] = *offset;
+  }
+  return Ok{};
+}
+
+// The topic has its ends already. They stay where no event is that late.
+Status move_ends_to(Cluster& cluster, Topic& topic, std::int64_t time_ms) {
+  auto found = answers_of(cluster, topic, {time_ms, &Partition::start, true});
+  TRY(found);
+  if (std::ranges::count(*found, unknown) > 0) TRY(mend_search(cluster, topic, time_ms, *found));
+  for (std::size_t i = 0; i < found->size(); ++i)
+    if ((*found)[i] != unknown) topic.partitions[i].end = (*found)[i];
+  return Ok{};
+}
+
 void take_log_dir(const wire::DescribeLogDirsResponse::Result& dir, Node& node, std::vector<Topic>& topics) {
   add_known<std::int64_t>(node.log_bytes, 0);
   add_known(node.disk_free_bytes, dir.usable_bytes);
@@ -126,8 +186,8 @@ Result<Offsets> offsets_at(Cluster& cluster, const std::string& name, std::int64
     const auto topic = cluster.topic(name);
     if (!topic) return topic.error();
     topics = {*topic};
-    if (time_ms >= 0) TRY(list_offsets(cluster, topics, {at_end, &Partition::end, true}));
-    return list_offsets(cluster, topics, {time_ms, &Partition::end, true});
+    TRY(list_offsets(cluster, topics, {time_ms >= 0 ? at_end : time_ms, &Partition::end, true}));
+    return time_ms >= 0 ? move_ends_to(cluster, topics[0], time_ms) : Ok{};
   };
   TRY(cluster.retrying(attempt));
   Offsets offsets;

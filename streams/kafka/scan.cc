@@ -12,6 +12,24 @@
 #include "streams/query/reach.h"
 
 namespace edgelog::streams {
+namespace {
+
+// Apache Kafka searches only the first segment that has ever held a time. If DeleteRecords has emptied that one, it
+// finds no record for any time, and such a partition has to be read from its start. This returns those starts.
+Result<Positions> starts_without_search(KafkaReader& reader, const std::vector<Place>& places) {
+  if (places.empty()) return Positions();
+  const auto epoch = reader.leader_epoch(places.front());
+  TRY(epoch);
+  if (*epoch >= 0) return Positions();  // our own broker
+  auto starts = reader.offsets_at(places, RD_KAFKA_OFFSET_BEGINNING);
+  const auto oldest = reader.offsets_at(places, 0);
+  TRY(starts);
+  TRY(oldest);
+  std::erase_if(*starts, [&](const auto& start) { return start.second == 0 || oldest->at(start.first) >= 0; });
+  return starts;
+}
+
+}  // namespace
 
 Result<std::unique_ptr<KafkaReader>> open_reader(KafkaSettings settings, const Query& query) {
   // librdkafka needs about 400 bytes for each fetched record, however well the record was compressed.
@@ -32,8 +50,16 @@ Result<Positions> offsets_from(KafkaReader& reader, const std::vector<Place>& pl
   if (!offsets || time == end_of_time) return offsets;
   const auto found = reader.offsets_at(places, time);
   if (!found) return found.error();
-  for (const auto& [place, offset] : *found)
-    if (offset >= 0) (*offsets)[place] = offset;
+  std::vector<Place> unanswered;
+  for (const auto& [place, offset] : *found) {
+    if (offset >= 0)
+      (*offsets)[place] = offset;
+    else if (offsets->at(place) > 0)
+      unanswered.push_back(place);
+  }
+  const auto starts = starts_without_search(reader, unanswered);
+  TRY(starts);
+  for (const auto& [place, start] : *starts) (*offsets)[place] = start;
   return offsets;
 }
 

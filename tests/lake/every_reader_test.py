@@ -83,8 +83,7 @@ class Story:
     def __init__(self, test, world, seed):
         self.test, self.world, self.random, self.numbers = test, world, random.Random(seed), itertools.count()
         self.events, self.imports = set(), []
-        # Retention deletes whole segments, but trim() does not, and Apache Kafka's search by time ends in a trimmed one.
-        world.edgelog('topic', 'create', TOPIC, '--partitions', '2', '--retention', 'unlimited', f'segment.ms={1000 * DAY_MS}')
+        world.edgelog('topic', 'create', TOPIC, '--partitions', '2', '--retention', 'unlimited')
         world.edgelog('topic', 'create', 'edgelog.sites', '--compact', '--if-absent', '--partitions', '1')
         for site in ('north', 'south'):
             labels = json.dumps({'v': 1, 'labels': {'zone': ZONE}})
