@@ -85,9 +85,19 @@ Status Corrector::begin() {
   auto reader = open_reader(task_.environment.kafka, query_);
   if (!reader) return reader.error();
   reader_ = std::move(*reader);
+  return start_results({first, end});
+}
+
+// A search by time stops at the first commit marker, whose time is the present. So each pass over past years would read
+// the results of all earlier ones, if the first did not tell it that there are none for its own windows.
+Status Corrector::start_results(Range windows) {
+  const bool has_none = windows.from >= unwritten_.from && windows.to <= unwritten_.to;
+  if (windows.from < unwritten_.to) unwritten_.from = std::max(unwritten_.from, windows.to);
+  if (has_none) return start_input();
+  unseen_ = {windows.to, engine_.kept_from()};
   const auto places = reader_->partitions(query_.to);
   if (!places) return places.error();
-  auto scan = Scan::since(*reader_, *places, first);
+  auto scan = Scan::since(*reader_, *places, windows.from);
   if (!scan) return scan.error();
   scan_ = std::move(*scan);
   phase_ = Phase::results;
@@ -139,10 +149,15 @@ Status Corrector::take_event(const Input& input, const Event& event, const std::
   return correction_->take(event, input.origin, now_, input.edited, is_late);
 }
 
+Status Corrector::take_result(const Record& record) {
+  if (reader_->header(record, task_header) != task_.name()) return Ok{};
+  const Output result = result_of(*reader_, record);
+  if (unseen_.has(result.time)) unseen_.to = result.time;
+  return correction_->take_written(result);
+}
+
 Status Corrector::take(const Record& record) {
-  if (phase_ == Phase::results)
-    return reader_->header(record, task_header) == task_.name() ? correction_->take_written(result_of(*reader_, record))
-                                                                : Ok{};
+  if (phase_ == Phase::results) return take_result(record);
   if (tables_ && tables_->repeats(*reader_, record)) return Ok{};
   return take_event(inputs_.at(reader_->place(record.place)), event_of(query_, *reader_, record),
                     reads_all_ ? std::optional(delivery_of(*reader_, record)) : std::nullopt);
@@ -175,6 +190,7 @@ Status Corrector::step() {
     const Status status = scan_->step([&](const Record& record) { return take(record); }, milliseconds(2));
     if (!status) return retry_with_half(status.error());
   } else if (phase_ == Phase::results) {
+    if (was_redo_ || unwritten_.empty()) unwritten_ = unseen_;
     return start_input();
   } else {
     finish_reading();

@@ -56,9 +56,11 @@ class Corrector {
 
   // Writes a dead letter about windows that keep their earlier results.
   void report_lost(const Ranges& lost, std::string_view why);
+  Status start_results(Range windows);
   Status start_input();
   Status start_log();
   Status take(const Record& record);
+  Status take_result(const Record& record);
   Status take_row(const Event& event);
   Status take_event(const Input& input, const Event& event, const std::optional<Delivery>& delivery);
   Status step_lake();
@@ -86,6 +88,8 @@ class Corrector {
   bool is_whole_ = false;                             // The windows of this pass lack no record that retention deleted.
   bool is_continued_ = false;                         // The last pass has left later windows for the next one.
   bool was_redo_ = false;                             // It began within Engine::redo().
+  Range unwritten_;                                   // closed windows that are known to have no results
+  Range unseen_;  // windows after this pass for which its scan has met no result so far
   std::string problem_;
   std::vector<std::int64_t> late_from_;  // of each input, when the correction began
   bool reads_all_ = false;               // The scan began at the start of the log, to judge each site alone.

@@ -4,7 +4,6 @@
 #include <chrono>
 #include <deque>
 #include <future>
-#include <span>
 
 #include "lake/reader/archive_state.h"
 #include "lake/reader/history.h"
@@ -15,7 +14,7 @@
 namespace edgelog::streams {
 namespace {
 
-constexpr std::size_t pieces_ahead = 2, events_per_step = 4'096;
+constexpr std::size_t slices_ahead = 2, slice_rows = 4'096;
 constexpr auto step_wait = std::chrono::milliseconds(2);
 // A pass takes the files that begin within this time. Each has the rows of one month at most.
 constexpr Millis files_per_pass_span = 92 * day_ms;
@@ -32,6 +31,8 @@ Range times_of(const lake::DataFile& file) { return {file.times.first / 1'000, f
 
 }  // namespace
 
+// Three stages work ahead of the caller, each in the background: they open a file, unpack a piece of it, and make
+// events of a slice of that piece.
 class LakePass::Reading {
  public:
   void add(const std::shared_ptr<const PieceReader>& reader) {
@@ -40,19 +41,15 @@ class LakePass::Reading {
   }
 
   Result<bool> step(const Take& take) {
-    TRY(read_ahead());
-    if (rest_.empty()) {
-      if (unpacking_.empty()) return opening_.valid();
-      if (is_pending(unpacking_.front(), step_wait)) return true;
-      auto next = unpacking_.front().get();
-      unpacking_.pop_front();
-      TRY(next);
-      current_ = std::move(*next);
-      rest_ = current_->events;
-    }
-    const std::size_t count = std::min(rest_.size(), events_per_step);
-    for (const Event& event : rest_.first(count)) TRY(take(event));
-    rest_ = rest_.subspan(count);
+    TRY(open_ahead());
+    TRY(unpack_ahead());
+    slice_ahead();
+    if (slices_.empty()) return opening_.valid() || unpacking_.valid() || !pieces_.empty() || !files_.empty();
+    if (is_pending(slices_.front(), step_wait)) return true;
+    const std::unique_ptr<PieceEvents> slice = slices_.front().get();
+    slices_.pop_front();
+    slice_ahead();
+    for (const Event& event : slice->events) TRY(take(event));
     return true;
   }
 
@@ -61,20 +58,21 @@ class LakePass::Reading {
     std::shared_ptr<const PieceReader> reader;
     const lake::DataFile* described = nullptr;
   };
+  struct Unpacked {
+    std::shared_ptr<const PieceReader> reader;
+    lake::Rows rows;
+  };
+
+  std::chrono::milliseconds wait_if_idle() const {
+    return slices_.empty() && !rows_ ? step_wait : std::chrono::milliseconds(0);
+  }
 
   // `pieces_` are always those of the first of `files_`.
-  Status read_ahead() {
-    const bool is_idle = unpacking_.empty() && rest_.empty();
-    if (opening_.valid() && !is_pending(opening_, is_idle ? step_wait : std::chrono::milliseconds(0))) {
+  Status open_ahead() {
+    if (opening_.valid() && !is_pending(opening_, unpacking_.valid() ? std::chrono::milliseconds(0) : wait_if_idle())) {
       const auto opened = opening_.get();
       TRY(opened);
       pieces_.assign(opened->begin(), opened->end());
-      if (pieces_.empty()) files_.pop_front();
-    }
-    while (!pieces_.empty() && unpacking_.size() < pieces_ahead) {
-      unpacking_.push_back(std::async(
-          in_background, [reader = files_.front().reader, piece = pieces_.front()] { return reader->read(piece); }));
-      pieces_.pop_front();
       if (pieces_.empty()) files_.pop_front();
     }
     if (pieces_.empty() && !opening_.valid() && !files_.empty())
@@ -82,12 +80,42 @@ class LakePass::Reading {
     return Ok{};
   }
 
+  Status unpack_ahead() {
+    if (!rows_ && unpacking_.valid() && !is_pending(unpacking_, wait_if_idle())) {
+      auto unpacked = unpacking_.get();
+      TRY(unpacked);
+      rows_ = std::make_shared<const Unpacked>(std::move(*unpacked));
+      next_row_ = 0;
+    }
+    if (unpacking_.valid() || pieces_.empty()) return Ok{};
+    const auto unpack = [reader = files_.front().reader, piece = pieces_.front()]() -> Result<Unpacked> {
+      auto rows = reader->read(piece);
+      TRY(rows);
+      return Unpacked{reader, std::move(*rows)};
+    };
+    unpacking_ = std::async(in_background, unpack);
+    pieces_.pop_front();
+    if (pieces_.empty()) files_.pop_front();
+    return Ok{};
+  }
+
+  void slice_ahead() {
+    while (rows_ && slices_.size() < slices_ahead) {
+      const std::size_t from = next_row_;
+      next_row_ = std::min(from + slice_rows, rows_->rows.count);
+      slices_.push_back(std::async(
+          in_background, [all = rows_, from, to = next_row_] { return all->reader->events_of(all->rows, from, to); }));
+      if (next_row_ == rows_->rows.count) rows_.reset();
+    }
+  }
+
   std::deque<File> files_;
   std::future<Result<std::vector<lake::Piece>>> opening_;
   std::deque<lake::Piece> pieces_;
-  std::deque<std::future<Result<std::unique_ptr<PieceEvents>>>> unpacking_;
-  std::unique_ptr<PieceEvents> current_;
-  std::span<const Event> rest_;  // of those
+  std::future<Result<Unpacked>> unpacking_;
+  std::shared_ptr<const Unpacked> rows_;
+  std::size_t next_row_ = 0;  // of those
+  std::deque<std::future<std::unique_ptr<PieceEvents>>> slices_;
 };
 
 LakePass::LakePass(const Query& query, Tables tables) : query_(query), tables_(std::move(tables)) {}

@@ -73,15 +73,13 @@ Result<std::vector<lake::Piece>> PieceReader::pieces(const lake::DataFile& file)
   return all;
 }
 
-Result<std::unique_ptr<PieceEvents>> PieceReader::read(const lake::Piece& piece) const {
-  const auto rows = archive().read(piece, columns_);
-  TRY(rows);
+std::unique_ptr<PieceEvents> PieceReader::events_of(const lake::Rows& rows, std::size_t from, std::size_t to) const {
   auto made = std::make_unique<PieceEvents>();
-  made->events.reserve(rows->count);
+  made->events.reserve(to - from);
   lake::RecordMaker maker(archive().columns());
-  for (std::size_t row = 0; row < rows->count; ++row) {
-    if (!may_need(*rows, row)) continue;
-    const lake::Event record = maker.make(*rows, row);
+  for (std::size_t row = from; row < to; ++row) {
+    if (!may_need(rows, row)) continue;
+    const lake::Event record = maker.make(rows, row);
     Event& event =
         made->events.emplace_back(Event{source_, record.partition, record.offset, record.at_ms, record.at_ms});
     event.key = keep_text(made->texts, record.key.value_or(""));

@@ -27,7 +27,9 @@ class PieceReader {
   const ops::Archive& archive() const { return history_->archive(); }
   bool may_need(const lake::DataFile& file) const;
   Result<std::vector<lake::Piece>> pieces(const lake::DataFile& file) const;
-  Result<std::unique_ptr<PieceEvents>> read(const lake::Piece& piece) const;
+  Result<lake::Rows> read(const lake::Piece& piece) const { return archive().read(piece, columns_); }
+  // Of the rows [from, to). An event takes several times the memory of its row, so ask for some thousands at a time.
+  std::unique_ptr<PieceEvents> events_of(const lake::Rows& rows, std::size_t from, std::size_t to) const;
 
  private:
   bool may_need(const lake::Rows& rows, std::size_t row) const;
