@@ -51,7 +51,7 @@ void call_is_only_row(sqlite3_context* context, int, sqlite3_value** arguments) 
     return;
   }
   sqlite3_result_error(context, message.c_str(), -1);
-  sqlite3_result_error_code(context, SQLITE_NOTFOUND);  // the question is wrong, not a record
+  sqlite3_result_error_code(context, SQLITE_NOTFOUND);  // see Select::explain()
 }
 
 // With ORDER BY or LIMIT, its author has chosen the row.

@@ -41,7 +41,7 @@ Status Select::set_up(const std::string& directory) {
     differences_.watch(database_);
   else
     differences_.watch_in_file(database_);
-  add_row_check(database_, query_.is_question() ? nullptr : &several_rows_);
+  add_row_check(database_, query_.is_question() || query_.strict ? nullptr : &several_rows_);
   if (query_.strict) TRY(use_zone());
   add_time_values();
   for (const Source& source : query_.sources)
@@ -256,8 +256,10 @@ Error Select::explain(int code) {
     return query_.sql_error(Code::full, fmt::format("the SELECT ran longer than timeout = \"{}\"; look for a recursion "
                                                     "without end or a join without =, or raise it",
                                                     config::write_duration(query_.timeout)));
-  return query_.sql_error(code == SQLITE_ERROR || code == SQLITE_MISMATCH ? Code::invalid : Code::io,
-                          sqlite3_errmsg(database_.handle()));
+  // SQLITE_NOTFOUND: a subquery has several values. Leaving out records of a window would give an arbitrary one.
+  const bool blames_record = code == SQLITE_ERROR || code == SQLITE_MISMATCH ||
+                             (code == SQLITE_NOTFOUND && !query_.windows && !query_.is_question());
+  return query_.sql_error(blames_record ? Code::invalid : Code::io, sqlite3_errmsg(database_.handle()));
 }
 
 }  // namespace edgelog::streams

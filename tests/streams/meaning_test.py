@@ -130,9 +130,18 @@ class Traps(sql_test.Queries):
             self.refused([(sql, form), (sql.replace(' t ', ' t a ', 1), form)], [record()], '', WINDOW + STRICT)
             self.expect([(sql, ['a'])], [record()], '', WINDOW + LENIENT)
 
-    def test_a_file_is_told_of_a_subquery_with_several_values(self):
-        self.expect([('SELECT (SELECT v FROM t) AS r', [5])], [record(v=5), record(v=0)], 'v = "integer"', WINDOW)
+    def test_a_subquery_with_several_values_gives_no_result_in_a_strict_file(self):
+        sql, records = 'SELECT (SELECT v FROM t) AS r', [record(v=5), record(v=0)]
+        self.expect([(sql, [5])], records, 'v = "integer"', WINDOW + LENIENT)
         self.assertRegex(self.stderr, 'warning.*stands for one value')
+        self.assertEqual(self.query(sql, records, 'v = "integer"', WINDOW, code=1), [])
+        self.assertRegex(self.stderr, 'stands for one value.*LIMIT 1')
+
+    def test_a_record_whose_subquery_has_several_values_becomes_a_dead_letter(self):
+        (self.folder / 'p.csv').write_text('name,floor\nHall,5\nLab,0\nAttic,0\n')
+        sql = 'SELECT (SELECT name FROM p WHERE floor = v) AS r FROM t'
+        self.expect([(sql, ['Hall'])], [record(v=0), record(v=5)], 'v = "integer"', 'tables.p = "p.csv"')
+        self.assertRegex(self.stderr, 'stands for one value')
 
     def test_a_repeated_member_has_its_last_value_at_any_depth(self):
         event = {'ts': START, 'payload': r'{"v":10,"v":99,"j":{"t":{"a":1,"a":2},"s":"\",t:","l":[{"t":3}],"t" : 7}}'}
