@@ -61,6 +61,7 @@ Status find_joined_topics(Question& question, ops::Cluster& cluster) {
 Status read_joined_topics(Question& question, const Query& outline, ops::Cluster& cluster) {
   for (JoinedTopic& joined : question.joined_topics) {
     const auto rows = std::make_shared<TopicTable>(joined.topic, question.sql);
+    if (!question.accepts_partial) TRY(rows->check_complete(cluster.options()));
     TRY(rows->read(cluster, outline));
     joined.rows = rows;
   }

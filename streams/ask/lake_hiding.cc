@@ -30,22 +30,27 @@ class FieldSearch {
     for (const std::size_t column : of_site_) needed_.push_back(column);
   }
 
-  Result<bool> run() const {
+  Result<bool> in_named_sites() const { return run(&FieldSearch::is_of_named_site); }
+  Result<bool> in_overruled_rows() const { return run(&FieldSearch::is_overruled); }
+
+ private:
+  using Test = bool (FieldSearch::*)(const lake::Rows& rows, std::size_t row) const;
+
+  Result<bool> run(Test test) const {
     for (const lake::DataFile& file : archive_.files()) {
       const auto pieces = archive_.pieces(file);
       if (!pieces) return pieces.error();
       for (const lake::Piece& piece : *pieces)
-        if (auto found = is_in(piece); !found || *found) return found;
+        if (auto found = is_in(piece, test); !found || *found) return found;
     }
     return false;
   }
 
- private:
-  Result<bool> is_in(const lake::Piece& piece) const {
+  Result<bool> is_in(const lake::Piece& piece, Test test) const {
     if (std::ranges::none_of(of_field_, [&](std::size_t column) { return piece.has_cells(column); })) return false;
     const auto rows = archive_.read(piece, needed_);
     if (!rows) return rows.error();
-    const auto counts = [&](std::size_t row) { return is_of_named_site(*rows, row); };
+    const auto counts = [&](std::size_t row) { return (this->*test)(*rows, row); };
     return std::ranges::any_of(of_field_, [&](std::size_t column) {
       return rows->uses(column) && std::ranges::any_of(rows->columns[column].rows, counts);
     });
@@ -62,6 +67,16 @@ class FieldSearch {
     });
   }
 
+  bool is_overruled(const lake::Rows& rows, std::size_t row) const {
+    const auto is_named = [&](std::size_t column) {
+      const auto cell = rows.cell(column, row);
+      return cell && archive_.columns()[column].type == lake::Type::text &&
+             sites_.has(rows.columns[column].text(*cell));
+    };
+    return rows.cell(lake::fixed::site, row) && std::ranges::any_of(of_site_, is_named) &&
+           !sites_.has(lake::key_of(rows, row));
+  }
+
   const ops::Archive& archive_;
   const NamedSites& sites_;
   ColumnList of_field_, of_site_, needed_;
@@ -76,9 +91,15 @@ Result<bool> has_hiding_field(const lake::Columns& columns, const Scope& scope, 
     const auto history = open({.sites = scope.sites, .read = name == "device" ? scope.read : asked});
     TRY(history);
     if (!history->archive().has_table()) return true;  // The lake has just gone, and the next read says so.
-    if (auto found = FieldSearch(history->archive(), scope.sites, name).run(); !found || *found) return found;
+    if (auto found = FieldSearch(history->archive(), scope.sites, name).in_named_sites(); !found || *found)
+      return found;
   }
   return false;
+}
+
+Result<bool> has_overruled_site(const ops::Archive& archive, const NamedSites& sites) {
+  if (columns_of_field(archive.columns(), "site").empty()) return false;
+  return FieldSearch(archive, sites, "site").in_overruled_rows();
 }
 
 }  // namespace edgelog::streams

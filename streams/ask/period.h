@@ -86,7 +86,8 @@ class Period {
     std::string missing_readings;  // why the lake has not given those before the period
     ops::MissingPeriods missing;   // within the period
     FirstReadings first_readings;
-    bool heard = false;  // The period has records of it.
+    bool heard = false;               // The period has records of it.
+    bool has_overruled_site = false;  // Only a field `site` has the site that the SELECT asks for.
     bool is_void = false, has_results = false;
     bool holds_rows = false;  // A source mirrors a table into it, or it is compacted and the SELECT joins it.
 
@@ -120,6 +121,7 @@ class Period {
                       const ops::Reader::Visit& visit) const;
   std::vector<ops::Range> newest_ranges(std::size_t source) const;
   Status survey_silent_topic(ops::Cluster& cluster, std::size_t source);
+  Result<bool> find_overruled_site(ops::Cluster& cluster, std::size_t source);
   Result<bool> find_field_of(ops::Cluster& cluster, std::size_t source, const std::string& name);
 
   const Question& question_;

@@ -37,8 +37,7 @@ Status Period::check_answerable() const {
                    fmt::format("{0} holds the rows of a table, so the answer would count each past version of a "
                                "row; add --table {0} to join its current rows, or --events {0} to read all versions",
                                topic)};
-    const auto is_named = [&input](const std::string& site) { return input.scope.sites.has(site); };
-    if (!input.heard && input.scope.sites.by_column && std::ranges::any_of(input.survey.passed_over_sites(), is_named))
+    if (input.has_overruled_site)
       return Error{Code::io, fmt::format("{}: no key in the period has that site, but a field site of the events has; "
                                          "write site_text to compare that field",
                                          topic)};
@@ -57,10 +56,6 @@ std::vector<std::string> Period::notes_of(std::size_t source) const {
         "it is read as events, so the answer counts every past version of a row, and only within the period or window "
         "in which it was written; to use its current rows as a lookup table, add --table " +
         outline_.sources[source].topic);
-  if (!input.heard && input.scope.sites.by_column && offsets_in(input.whole) == 0 && input.lake_fields.contains("site"))
-    lines.emplace_back(
-        "no key in the period has that site, but events have a field site of their own; write site_text to compare "
-        "that field");
   if (!counts_.has_results) add(input.survey.hiding_fields());  // a query's author has chosen the names of its results
   if (input.heard) add(input.survey.stray_words());
   if (const auto missing = ops::as_one(input.missing)) lines.push_back(missing->error().what);

@@ -58,6 +58,7 @@ class Survey {
   const json::Field* member_of(std::string_view value, std::string_view name);
 
   bool wants(std::string_view name) const;
+  bool has_word(const std::string& lower_case) const { return words_.contains(lower_case); }  // in the SELECT
   // Whether the SELECT names `site`, and this field would take that column's place.
   bool is_site(std::string_view name) const;
   // Whether some events have the device of their key. They get it in a field `device` that others have kept.

@@ -2,11 +2,14 @@
 
 #include <fmt/format.h>
 
+#include "common/text/connect_marks.h"
 #include "common/text/history.h"
+#include "ops/kafka/follower.h"
 #include "ops/kafka/scan.h"
 #include "ops/kafka/topics.h"
 #include "streams/ask/progress_line.h"
 #include "streams/ask/topics.h"
+#include "streams/query/copy_marks.h"
 
 namespace edgelog::streams {
 namespace {
@@ -64,6 +67,24 @@ Status TopicTable::read(ops::Cluster& cluster, const Query& outline) {
   std::string unused;
   for (const auto& [key, row] : rows_) TRY(current_.take(event_with_value(row), Origin::source, unused));
   return Ok{};
+}
+
+// Asking for the topic of the marks by name would put a refusal into the audit trail.
+Status TopicTable::check_complete(const ops::ClusterOptions& login) const {
+  ops::Cluster cluster(login);
+  TRY(cluster.retrying([&] { return cluster.refresh(); }));
+  CopyMarks marks;
+  const Status read = ops::Follower(cluster, text::copy_mark_topic).read_on([&](const ops::EventView& record) {
+    marks.take(record.key(), record.value());
+    return true;
+  });
+  if (!read && read.error().code != Code::denied) return read;
+  const std::string* const source = marks.copying_source(topic_);
+  if (source == nullptr) return Ok{};
+  return Error{Code::io,
+               fmt::format("{}: the source {} has not yet copied its whole table; wait until `edgelog status` "
+                           "shows that it runs, or add --partial to join the rows so far",
+                           topic_, *source)};
 }
 
 Status TopicTable::fill(Table& table) const {

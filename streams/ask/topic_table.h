@@ -17,6 +17,8 @@ class TopicTable {
 
   // Reads what is committed now. Code::full: the rows exceed the memory of `outline`.
   Status read(ops::Cluster& cluster, const Query& outline);
+  // Fails while a source makes its first copy, unless the login may not read that.
+  Status check_complete(const ops::ClusterOptions& login) const;
   Status fill(Table& table) const;
 
   const std::string& topic() const { return topic_; }

@@ -2,6 +2,7 @@
 #include <algorithm>
 
 #include "common/text/strings.h"
+#include "streams/ask/lake_hiding.h"
 #include "streams/ask/period.h"
 #include "streams/ask/progress_line.h"
 #include "streams/ask/topics.h"
@@ -34,13 +35,42 @@ std::vector<ops::Range> Period::newest_ranges(std::size_t source) const {
 // Without a record, every field would be unknown, so the topic's newest records tell them.
 Status Period::survey_silent_topic(ops::Cluster& cluster, std::size_t source) {
   Input& input = inputs_[source];
-  return visit_ranges(cluster, source, newest_ranges(source), [&](const ops::EventView& view) {
+  const ops::Reader::Visit learn = [&](const ops::EventView& view) {
     const Event event = asked_event(outline_, source, view);
     input.holds_rows |= origin_of(view) == Origin::source;
     input.has_results |= static_cast<bool>(event.revision);
     if (!event.revision.retracted) input.survey.learn(event, origin_of(view));
     return true;
-  });
+  };
+  TRY(visit_ranges(cluster, source, newest_ranges(source), learn));
+  const auto is_overruled = find_overruled_site(cluster, source);
+  TRY(is_overruled);
+  input.has_overruled_site = *is_overruled;
+  return Ok{};
+}
+
+// It reads the period again only if the newest records or the lake's columns have such a field.
+Result<bool> Period::find_overruled_site(ops::Cluster& cluster, std::size_t source) {
+  Input& input = inputs_[source];
+  const NamedSites& sites = input.scope.sites;
+  if (!sites.by_column || input.survey.has_word("site_text")) return false;
+  if (std::ranges::any_of(input.survey.passed_over_sites(), [&](const std::string& site) { return sites.has(site); }))
+    return true;
+  const auto is_site = [](const std::string& field) { return text::lower_case(field) == "site"; };
+  if (input.survey.passed_over_sites().empty() && std::ranges::none_of(input.lake_fields, is_site)) return false;
+  const auto history = open_history(cluster, source, input.scope);
+  TRY(history);
+  auto found = has_overruled_site(history->archive(), sites);
+  if (!found || *found) return found;
+  const auto ranges = history->log_ranges(cluster);
+  TRY(ranges);
+  TRY(visit_ranges(cluster, source, *ranges, [&](const ops::EventView& view) {
+    const json::Field* const field = input.survey.member_of(view.value(), "site");
+    *found = field != nullptr && sites.has(field->value.text) && !sites.has(view.key()) &&
+             !may_name_own_site(asked_event(outline_, source, view));
+    return !*found;
+  }));
+  return found;
 }
 
 // The lake's columns or the newest records usually have it, so only a misspelled name costs a scan.

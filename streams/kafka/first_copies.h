@@ -1,10 +1,13 @@
 #pragma once
 // A source says in the log whether it has copied its whole table yet (common/text/connect_marks.h). Until then, a join
-// would give results without their rows, and nothing would correct those. One thread.
-#include <map>
+// would give results without their rows, and nothing would correct those. A topic that has never had a record may
+// belong to a source that has not started, so a new query waits for that too. One thread.
+#include <memory>
+#include <set>
 #include <string>
 
 #include "streams/kafka/side_topic.h"
+#include "streams/query/copy_marks.h"
 
 namespace edgelog::streams {
 
@@ -12,13 +15,18 @@ class FirstCopies {
  public:
   explicit FirstCopies(const Assignment& task);
 
-  // Why the task has to wait; empty if all its tables are complete, or have no source.
+  // Why the task has to wait; empty if all its tables are complete.
   Result<std::string> reason_to_wait(const std::atomic<bool>& stop);
 
  private:
-  const Query& query_;
-  SideTopic marks_;
-  std::map<std::string, std::string> copying_;  // the source's name, by the key of its mark
+  Result<std::set<std::string>> unwritten_topics();
+  Status read_marks(const std::atomic<bool>& stop);
+  Result<bool> has_run() const;
+
+  const Assignment& task_;
+  SideTopic mark_topic_;
+  CopyMarks marks_;
+  std::unique_ptr<KafkaReader> reader_;  // opened on first use
 };
 
 }  // namespace edgelog::streams

@@ -4,6 +4,7 @@ import hashlib
 import json
 import time
 
+import pytest
 from procs import write_text
 
 from tests.lake.union import Lake
@@ -37,6 +38,28 @@ class OneHistory(UnionTest):
         self.assertEqual((refused.returncode, refused.stdout), (1, ''))
         self.assertRegex(refused.stderr, 'are missing.*--partial')
         self.assertEqual(self.consumed('--from', '30d', '--partial'), [3, 4])
+
+    def test_a_site_that_only_a_field_names_is_refused_wherever_its_events_are(self):
+        def events(site, count=1):
+            return [{'key': 'north/hall', 'value': json.dumps({'site': site})}] * count
+
+        self.archive(events('Delft'))
+        for site, later in (('Delft', []), ('Gouda', events('Gouda') + events('Breda', 1001))):
+            self.world.produce('climate', later)
+            refused = self.world.run('query', f"{COUNT} WHERE site = '{site}'")
+            self.assertEqual((refused.returncode, refused.stdout), (1, ''))
+            self.assertIn('write site_text', refused.stderr)
+            self.assertEqual(self.world.ask(f"{COUNT} WHERE site_text = '{site}'"), [{'n': 1}])
+        self.assertEqual(self.world.ask(f"{COUNT} WHERE site = 'offline'"), [{'n': 0}])
+
+    @pytest.mark.again('apache_kafka', '--log', 'apache-kafka')
+    def test_a_search_by_time_passes_segments_whose_records_were_deleted(self):
+        world = self.world
+        world.edgelog('topic', 'set', 'climate', '--retention', 'unlimited', f'segment.ms={DAY_MS}', '--yes')
+        for n, age in enumerate([20, 40, 10, 5]):
+            world.produce('climate', readings([n], timestamp=NOW_MS - age * DAY_MS, partition=0))
+        world.trim('climate', {0: 1})
+        self.assertEqual(self.consumed('--from', '30d', '--partial'), [2, 3])
 
     def test_the_api_lists_an_expired_period_and_gives_the_rest(self):
         world, month = self.world, {'key': 'north/hall', 'from_ms': NOW_MS - 30 * DAY_MS}

@@ -117,3 +117,22 @@ class Defaults(live.TestCase):
         for name, wanted in (('with-nobody', None), ('with-people', 'Alder')):
             found = self.stage.results(name)
             eventually(lambda found=found: [row['tenant'] for _, row in found.all()], [wanted])
+
+    def test_only_a_new_query_waits_for_a_table_whose_topic_never_had_a_record(self):
+        self.stage.topic('people', **{'cleanup.policy': 'compact'})
+        table = 'tables.p = { topic = "people", fields.tenant = "text" }'
+        self.stage.query('joined', 'SELECT tenant FROM t LEFT JOIN p USING (key)', COUNT[1], table)
+        self.stage.send('t', {})
+        instance = self.stage.start()
+        says(instance, 'joined', 'until topic people has its first record')
+        self.stage.send('people', {'tenant': 'Alder'})
+        self.stage.flush()
+        found = self.stage.results('joined')
+        eventually(lambda: [row['tenant'] for _, row in found.all()], ['Alder'])
+        self.assertEqual(instance.stop(), 0)
+        self.stage.topic('nobody', **{'cleanup.policy': 'compact'})
+        self.stage.query('joined', 'SELECT tenant FROM t LEFT JOIN p USING (key)', COUNT[1], table.replace('people', 'nobody'))
+        self.stage.send('t', {})
+        self.stage.flush()
+        instance.start()
+        eventually(lambda: [row['tenant'] for _, row in found.all()], ['Alder', None])

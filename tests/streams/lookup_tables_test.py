@@ -112,6 +112,20 @@ class Questions(live.TestCase):
         tried = self.call('edgelog-streams', 'try', self.stage.dir / 'tenants.toml', stdin=line)
         self.assertIn('the table rooms is empty', tried.stderr)
 
+    def test_a_table_whose_first_copy_is_incomplete_is_refused(self):
+        def mark(is_complete):
+            self.stage.send('edgelog.workers', {'v': 1, 'source': 'crm', 'complete': is_complete}, key='copy/rooms')
+            self.stage.flush()
+
+        whole = [('Alder', 1), ('Birch', 3)]
+        self.stage.topic('edgelog.workers', **{'cleanup.policy': 'compact'})
+        mark(False)
+        self.assertEqual(self.rows(BY_TENANT, '--table', 'rooms', code=1), [])
+        self.assertRegex(self.stderr, 'source crm has not yet copied.*--partial')
+        self.assertEqual(self.rows(BY_TENANT, '--table', 'rooms', '--partial'), whole)
+        mark(True)
+        self.assertEqual(self.rows(BY_TENANT, '--table', 'rooms'), whole)
+
     def test_a_site_that_only_a_field_names_is_refused(self):
         self.stage.topic('meters')
         for key, site, kwh in [('gate-1/m1', 'Amsterdam', 5), ('gate-1/m2', 'Rotterdam', 7), ('gate-2/m3', 'Rotterdam', 1)]:
