@@ -1,5 +1,6 @@
 #include "streams/kafka/group_checkpoints.h"
 
+#include <algorithm>
 #include <array>
 
 namespace edgelog::streams {
@@ -21,7 +22,7 @@ Result<GroupCheckpoints> checkpoints_in(rd_kafka_event_t* event) {
     const auto& item = list->elems[i];
     if (item.err) return Error{Code::io, rd_kafka_err2str(item.err)};
     if (item.offset < 0) continue;
-    auto checkpoint = read_checkpoint(item.offset, {static_cast<const char*>(item.metadata), item.metadata_size});
+    auto checkpoint = read_lowered(item.offset, {static_cast<const char*>(item.metadata), item.metadata_size});
     if (!checkpoint) return checkpoint.error();
     checkpoints.emplace_back(Place{item.topic, item.partition}, std::move(*checkpoint));
   }
@@ -45,6 +46,17 @@ Result<GroupCheckpoints> read_group(rd_kafka_t* client, const std::string& group
 }
 
 }  // namespace
+
+Result<Checkpoint> read_lowered(std::int64_t offset, std::string_view metadata) {
+  auto checkpoint = read_checkpoint(metadata.empty() ? offset : INT64_MAX, metadata);
+  if (!checkpoint) return checkpoint;
+  for (std::int64_t* const each :
+       {&checkpoint->offset, &checkpoint->origin, &checkpoint->from, &checkpoint->closed_at, &checkpoint->edited,
+        &checkpoint->late_from, &checkpoint->imports_from, &checkpoint->past_from})
+    *each = std::min(*each, offset);
+  for (Timeline::Stretch& stretch : checkpoint->timeline.stretches) stretch.end = std::min(stretch.end, offset);
+  return checkpoint;
+}
 
 Status GroupReader::connect() {
   if (!client_) {

@@ -16,6 +16,9 @@ inline constexpr std::string_view members_prefix = "edgelog-streams-members.";
 
 using GroupCheckpoints = std::vector<std::pair<Place, Checkpoint>>;
 
+// After a restore or an undeletion, the brokers may have lowered the offset below those that its metadata names.
+Result<Checkpoint> read_lowered(std::int64_t offset, std::string_view metadata);
+
 // librdkafka keeps asking a group's former coordinator for as long as a client asks regularly. So this class has a
 // client of its own, and replaces it after each failure.
 class GroupReader {

@@ -12,6 +12,7 @@
 #include "common/text/iso8601.h"
 #include "streams/engine/engine.h"
 #include "streams/kafka/edits.h"
+#include "streams/kafka/group_checkpoints.h"
 #include "streams/kafka/retention.h"
 #include "streams/query/reach.h"
 
@@ -20,16 +21,10 @@ namespace {
 
 using Checkpoints = std::vector<Checkpoint>;
 
-// After a restore, the brokers may have lowered the offset below those that its metadata names.
-Result<Checkpoint> read_lowered(std::int64_t offset, const std::string& metadata) {
-  auto checkpoint = read_checkpoint(metadata.empty() ? offset : INT64_MAX, metadata);
-  if (!checkpoint) return checkpoint;
-  for (std::int64_t* const each :
-       {&checkpoint->offset, &checkpoint->origin, &checkpoint->from, &checkpoint->closed_at, &checkpoint->edited,
-        &checkpoint->late_from, &checkpoint->imports_from, &checkpoint->past_from})
-    *each = std::min(*each, offset);
-  if (!metadata.empty() && checkpoint->rules == Checkpoint::unstated) checkpoint->imports_from = offset;
-  for (Timeline::Stretch& stretch : checkpoint->timeline.stretches) stretch.end = std::min(stretch.end, offset);
+// A version before 0.10 has skipped the imports before its offset.
+Result<Checkpoint> read_for_resuming(std::int64_t offset, const std::string& metadata) {
+  auto checkpoint = read_lowered(offset, metadata);
+  if (checkpoint && !metadata.empty() && checkpoint->rules == Checkpoint::unstated) checkpoint->imports_from = offset;
   return checkpoint;
 }
 
@@ -45,7 +40,7 @@ class Resumption {
     if (query_.windows && !select_.uses_previous())
       for (const Place& place : task_.inputs) unread_topics_.insert(place.topic);
     for (const auto& [place, committed] : stored)
-      if (const auto checkpoint = read_lowered(committed.offset, committed.metadata);
+      if (const auto checkpoint = read_for_resuming(committed.offset, committed.metadata);
           checkpoint && !committed.metadata.empty()) {
         edits_.take(place, *checkpoint);
         unread_topics_.erase(place.topic);
@@ -210,7 +205,7 @@ class Resumption {
     for (const Place& place : task_.inputs) {
       const auto found = stored.find(place);
       auto checkpoint = found == stored.end() ? Checkpoint::starting_at(first_.at(place))
-                                              : read_lowered(found->second.offset, found->second.metadata);
+                                              : read_for_resuming(found->second.offset, found->second.metadata);
       if (!checkpoint) return checkpoint.error();
       // Tasks of the two kinds neither fence each other nor correct each other's results.
       if (found != stored.end() && !found->second.metadata.empty() && (checkpoint->split != 0) != query_.split)
