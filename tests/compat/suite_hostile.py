@@ -55,7 +55,8 @@ class Hostile(Case):
 
     def test_one_group_many_times(self):
         self.assertNotEqual(self.shot(head(9, 8, True) + uvarint(100_001) + b'\2g\0\0' * 100_000 + b'\0\0'), 'closed')
-        self.assertNotEqual(self.shot(head(15, 0) + struct.pack('>i', 150_000) + b'\0\1g' * 150_000), 'closed')
+        self.assertNotEqual(self.shot(head(15, 0) + struct.pack('>i', 100_000) + b'\0\1g' * 100_000), 'closed')
+        self.assertEqual(self.shot(head(15, 0) + struct.pack('>i', 100_001) + b'\0\1g' * 100_001), 'closed')  # the limit of names
 
     def test_fetches_that_wait_and_name_much(self):
         name = self.topic()
