@@ -165,6 +165,19 @@ void EraseCommand::check_logs() {
   }
 }
 
+namespace {
+// Returns how many lines it has added.
+std::int64_t add_remainder_lines(const std::vector<erasing::Remainder>& remainders, erasing::Remainder::End end,
+                                 std::vector<std::string>& lines) {
+  const std::int64_t before = std::ssize(lines);
+  for (const erasing::Remainder& remainder : remainders) {
+    const std::string line = "  " + remainder.line() + ".";
+    if (remainder.end == end && std::ranges::count(lines, line) == 0) lines.push_back(line);
+  }
+  return std::ssize(lines) - before;
+}
+}  // namespace
+
 Status EraseCommand::report_everywhere(Lakes& lakes) {
   check_logs();
   for (const Lakes::Awaited& table : awaited_) check_lake(lakes, table);
@@ -172,17 +185,10 @@ Status EraseCommand::report_everywhere(Lakes& lakes) {
   std::ranges::move(erasing::remainders_elsewhere(call_.cluster()), std::back_inserter(remainders_));
   if (const Status complete = lakes.check_complete(); !complete) failures_.push_back(complete.error().what);
   std::vector<std::string> lines = done_.empty() ? std::vector<std::string>{"There was nothing to erase."} : done_;
-  std::int64_t steps = 0;
-  for (const auto end : {erasing::Remainder::End::by_itself, erasing::Remainder::End::by_step}) {
-    const bool is_step = end == erasing::Remainder::End::by_step;
-    lines.emplace_back(is_step ? "These copies need a step from you:" : "These copies end by themselves:");
-    for (const erasing::Remainder& remainder : remainders_) {
-      const std::string line = "  " + remainder.line() + ".";
-      if (remainder.end != end || std::ranges::count(lines, line) > 0) continue;
-      lines.push_back(line);
-      steps += is_step ? 1 : 0;
-    }
-  }
+  lines.emplace_back("These copies end by themselves:");
+  add_remainder_lines(remainders_, erasing::Remainder::End::by_itself, lines);
+  lines.emplace_back("These copies need a step from you:");
+  const std::int64_t steps = add_remainder_lines(remainders_, erasing::Remainder::End::by_step, lines);
   if (call_.has("json"))
     TRY(call_.done(fmt::format("{}", fmt::join(lines, "\n")),
                    {{"events", hidden_events_}, {"rows", erased_rows_}, {"steps", steps}}));
