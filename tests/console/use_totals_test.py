@@ -147,7 +147,9 @@ def test_an_import_puts_back_a_meter_that_was_removed():
     assert mark('back', set=False) == 200
     until(lambda: not estate.api('use/back', 'admin')['keys'], 'it is removed')
     meter('back', 'main', '2025-01-01', 31, '--undo')
+    until(lambda: not estate.api('sites', 'admin', text='back')['sites'], 'the site goes with its only import')
     meter('back', 'main', '2025-01-01', 31, '--total')
+    await_meters('back', 1)
     until(lambda: months('back', '2025-01-01', '2025-01-31') == [(310, False)], 'it counts again')
 
 
