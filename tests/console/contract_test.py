@@ -96,11 +96,11 @@ def test_the_manual_and_the_contract_have_one_source():
 @pytest.mark.usefixtures('tools')
 def test_all_golden_events_fit_the_schema():
     schema = {**json.loads((CONTRACT / 'event.schema.json').read_text()), 'additionalProperties': False}
-    newest = event_model_test.newest()
+    modelled = event_model_test.modelled()
     values = [
         value
         for one in event_model_test.examples()
-        if one.mapping in newest
+        if one.mapping in modelled
         for stream, _, value in one.events
         if stream != event_model_test.DEAD_LETTERS
     ]
