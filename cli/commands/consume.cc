@@ -78,6 +78,9 @@ Status Consumption::read_flags() {
   TRY(call_.number("offset", offset_, {0, INT64_MAX}));
   TRY(call_.number("last", last_, {1, INT32_MAX}));
   TRY(call_.number("max", max_, {1, INT32_MAX}));
+  // A script's unset variable must not export everybody's events.
+  if (call_.has("key") && call_.text("key").empty())
+    return Error{Code::invalid, "--key is empty; name a key, or write '*' for all"};
   if (offset_ >= 0 && partition_ < 0) return Error{Code::invalid, "--offset needs --partition"};
   if (to_ms != at_end && to_ms <= from_ms_) return Error{Code::invalid, "expected --from to be earlier than --to"};
   if (call_.has("csv") && (call_.has("json") || call_.has("values")))

@@ -112,6 +112,7 @@ class Answers(live.TestCase):
         for given, count in [('ams/flat-2', 2), ('ams/flat-2*', 3), ('ams', 3), ('ams/', 3), ('ams*', 4), ('*', 4), ('am', 0)]:
             printed = self.edgelog('consume', 'doors', '--key', given, '--json').splitlines()
             self.assertEqual([json.loads(line)['key'] for line in printed], keys[:count], given)
+        self.assertEqual(self.edgelog('consume', 'doors', '--key', '', code=2), '')
 
     def test_the_flags_and_the_sql_have_one_zone(self):
         def label(site, zone):
