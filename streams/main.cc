@@ -4,9 +4,11 @@
 #include <malloc.h>
 #include <sys/file.h>
 
+#include <algorithm>
 #include <csignal>
 #include <cstdlib>
 #include <filesystem>
+#include <thread>
 
 #include "common/base/log.h"
 #include "common/io/process.h"
@@ -52,6 +54,9 @@ int answer_question(int argc, char** argv) {
 }
 
 Status serve(const streams::StreamsConfig& config) {
+  // By default there are eight heaps for each core, and the threads that read a lake leave megabytes in one after
+  // another.
+  ::mallopt(M_ARENA_MAX, static_cast<int>(std::max(std::thread::hardware_concurrency(), 2U) / 2));
   const io::Signals signals{SIGHUP, SIGINT, SIGTERM};
   io::raise_open_files_limit();  // each task has several clients, each with three descriptors for each broker
   if (config.pipeline_ca_file.empty()) TRY(streams::query_files(config.queries));
