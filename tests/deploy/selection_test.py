@@ -66,7 +66,7 @@ class Suites(harness.TestCase):
 
     def setUp(self):
         super().setUp()
-        files = 'broker/tiered', 'cli/api', 'lake/filter', 'debian/walk', 'deploy/containers'
+        files = 'broker/tiered', 'console/api', 'lake/filter', 'debian/walk', 'deploy/containers'
         done = pytest(*(f'tests/{name}_test.py' for name in files), f'--write-suites={self.folder}')
         self.assertEqual(done.returncode, 0, done.stdout)
 
@@ -87,7 +87,7 @@ class Suites(harness.TestCase):
         for name, wanted in (
             ('broker.tiered:short', 'garage'),
             ('broker.tiered:long', 'apache_kafka garage'),
-            ('cli.api', ''),
+            ('console.api', ''),
             ('console.api:apache_kafka', 'apache_kafka'),
             ('lake.filter:spark', 'lake_readers spark_jars'),
         ):
