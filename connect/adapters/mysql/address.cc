@@ -47,6 +47,12 @@ std::string* path_named(std::string_view name, Address& address) {
   return name == "ssl-key" ? &address.key_file : nullptr;
 }
 
+Tls default_tls(const Address& address) {
+  const bool local = address.host.empty() || text::is_loopback(address.host);
+  const bool has_files = !address.ca_file.empty() || !address.certificate_file.empty();
+  return local && !has_files ? Tls::disabled : Tls::verify_identity;
+}
+
 Status read_parameters(std::string_view query, Address& address) {
   std::optional<Tls> chosen;
   while (!query.empty()) {
@@ -68,9 +74,7 @@ Status read_parameters(std::string_view query, Address& address) {
   if (chosen == Tls::verify_ca && address.ca_file.empty())
     return Error{Code::invalid, "ssl-ca=FILE beside ssl-mode=VERIFY_CA"};
   if (!address.socket.empty()) address.host.clear();
-  const bool local = address.host.empty() || text::is_loopback(address.host);
-  const bool has_files = !address.ca_file.empty() || !address.certificate_file.empty();
-  address.tls = chosen.value_or(local && !has_files ? Tls::disabled : Tls::verify_identity);
+  address.tls = chosen.value_or(default_tls(address));
   return Ok{};
 }
 

@@ -117,12 +117,20 @@ void Connection::disconnect() {
 
 bool Connection::is_alive() { return handle_ && await() && library().mysql_ping(handle_.get()) == 0; }
 
+namespace {
+Result<std::string> password_in(const std::string& file) {
+  if (file.empty()) return std::string();
+  auto password = config::read_secret(file);
+  if (!password) return Error{password.error().code, fmt::format("password_file: {}", password.error().what)};
+  return password;
+}
+}  // namespace
+
 Status Connection::open() {
   const auto address = parse_address(settings_.url);
   if (!address) return Error{Code::invalid, "database: expected " + address.error().what};
-  const auto password =
-      settings_.password_file.empty() ? Result<std::string>("") : config::read_secret(settings_.password_file);
-  if (!password) return Error{password.error().code, fmt::format("password_file: {}", password.error().what)};
+  const auto password = password_in(settings_.password_file);
+  TRY(password);
   TRY(load_library());
   handle_.reset(library().mysql_init(nullptr));
   if (!handle_) return Error{Code::io, "database: MariaDB Connector/C cannot start"};
