@@ -15,8 +15,15 @@
 namespace edgelog::lake {
 namespace {
 
-std::optional<std::string_view> text_in(const Rows& rows, std::size_t column, std::size_t row) {
-  const auto cell = rows.cell(column, row);
+// As Rows::cell(), but without a call for the usual columns, which are full or empty. A record asks for twenty.
+inline std::optional<std::int64_t> cell_in(const Rows& rows, std::size_t column, std::size_t row) {
+  if (!rows.uses(column)) return std::nullopt;
+  const Cells& cells = rows.columns[column];
+  return cells.rows.size() == rows.count ? std::optional(cells.values[row]) : cells.at(row);
+}
+
+inline std::optional<std::string_view> text_in(const Rows& rows, std::size_t column, std::size_t row) {
+  const auto cell = cell_in(rows, column, row);
   return cell ? std::optional(rows.columns[column].text(*cell)) : std::nullopt;
 }
 
@@ -66,17 +73,17 @@ Event RecordMaker::make(const Rows& rows, std::size_t row) {
   json_.clear(0, 2);
   value_ = '{';
   Event event;
-  event.partition = static_cast<std::int32_t>(rows.cell(fixed::partition, row).value_or(0));
-  event.offset = rows.cell(fixed::offset, row).value_or(0);
-  event.at_ms = rows.cell(fixed::arrival_time, row).value_or(-1000) / 1000;
-  event.producer = rows.cell(producer_, row);
-  if (rows.cell(fixed::device, row)) event.key = kept_.emplace_back(key_of(rows, row));
+  event.partition = static_cast<std::int32_t>(cell_in(rows, fixed::partition, row).value_or(0));
+  event.offset = cell_in(rows, fixed::offset, row).value_or(0);
+  event.at_ms = cell_in(rows, fixed::arrival_time, row).value_or(-1000) / 1000;
+  event.producer = cell_in(rows, producer_, row);
+  if (cell_in(rows, fixed::device, row)) event.key = kept_.emplace_back(key_of(rows, row));
   make_headers(rows, row);
   event.headers = headers_;
   take_misfits(rows, row, event);  // They come first, since the last of two equal names counts.
   add_fields(rows, row);
   value_ += '}';
-  if (rows.cell(fixed::tombstone, row) != 1) event.value = text_in(rows, fixed::raw, row).value_or(value_);
+  if (cell_in(rows, fixed::tombstone, row) != 1) event.value = text_in(rows, fixed::raw, row).value_or(value_);
   return event;
 }
 
@@ -102,7 +109,7 @@ void RecordMaker::make_headers(const Rows& rows, std::size_t row) {
   for (const auto& [name, value] : members_in(rows, header_column_, row))
     headers_.push_back({name, header_value(value)});
   const auto clock = text_in(rows, fixed::clock, row);
-  const auto time_us = rows.cell(clock == "ok" ? std::size_t{fixed::event_time} : device_time_, row);
+  const auto time_us = cell_in(rows, clock == "ok" ? std::size_t{fixed::event_time} : device_time_, row);
   if (time_us && !has_header(TimeHeaders::time_name))
     headers_.push_back({TimeHeaders::time_name, kept_.emplace_back(std::to_string(*time_us / 1000))});
   if (clock && !has_header(TimeHeaders::clock_name)) headers_.push_back({TimeHeaders::clock_name, clock});
@@ -125,7 +132,7 @@ void RecordMaker::add_fields(const Rows& rows, std::size_t row) {
   const bool is_marked = has_header(text::uncertain_header);
   for (const std::size_t index : fields_) {
     const Column& column = columns_[index];
-    const auto cell = rows.cell(index, row);
+    const auto cell = cell_in(rows, index, row);
     if (!cell || (is_marked && column.field == "time_uncertain")) continue;  // The lake made that of the header.
     begin_member(column.field);
     append_cell(value_, column.type, rows.columns[index], *cell);
