@@ -87,20 +87,21 @@ Result<UseChart> read_use_chart(Visit& visit) {
   return chart;
 }
 
+void add_doubted_steps(const use::MeterUse& one, std::vector<std::pair<const Meter*, meter::Remark>>& steps) {
+  bool was_missing = false;  // One step stands for a run of bars.
+  for (const meter::Bar& bar : one.bars) {
+    const bool is_missing = !bar.used && !bar.remarks.empty();
+    if (std::exchange(was_missing, is_missing) && is_missing) continue;
+    for (const meter::Remark& remark : bar.remarks) steps.emplace_back(&one.meter, remark);
+  }
+}
+
 // The steps in doubt of both years, and each meter's largest ordinary one, which may be a replacement too.
 void put_steps(Document& out, const UseChart& chart) {
   constexpr std::size_t steps_max = 50;
   std::vector<std::pair<const Meter*, meter::Remark>> steps;
-  const auto add = [&steps](const use::MeterUse& one) {
-    bool was_missing = false;  // One step stands for a run of bars.
-    for (const meter::Bar& bar : one.bars) {
-      const bool is_missing = !bar.used && !bar.remarks.empty();
-      if (std::exchange(was_missing, is_missing) && is_missing) continue;
-      for (const meter::Remark& remark : bar.remarks) steps.emplace_back(&one.meter, remark);
-    }
-  };
-  std::ranges::for_each(chart.meters, add);
-  std::ranges::for_each(chart.year_before, add);
+  for (const use::MeterUse& one : chart.meters) add_doubted_steps(one, steps);
+  for (const use::MeterUse& one : chart.year_before) add_doubted_steps(one, steps);
   for (const use::MeterUse& one : chart.meters) {
     const meter::Reading largest =
         std::ranges::max(one.bars, {}, [](const meter::Bar& bar) { return bar.largest_step.value; }).largest_step;
