@@ -167,8 +167,10 @@ class Limits(harness.TestCase):
         brokers = self.broker()
         self.call('edgelog', 'topic', 'create', 'doors', *brokers)
         self.call('edgelog', 'produce', 'doors', *brokers, stdin='{"day":"2026-01-01"}\n')
-        nested = 'date(' * 40 + 'day' + ", '+1 day')" * 40
-        self.refused('exceeds 1 MiB', 'edgelog', 'query', f'SELECT {nested} FROM doors', *brokers)
+        # Before version 3.46, SQLite's parser refuses the deeper one first.
+        for depth, reason in ((24, 'exceeds 1 MiB'), (40, 'exceeds 1 MiB|parser stack overflow')):
+            nested = 'date(' * depth + 'day' + ", '+1 day')" * depth
+            self.refused(reason, 'edgelog', 'query', f'SELECT {nested} FROM doors', *brokers)
 
     @exceeds("a request's body")
     def test_the_console(self):
