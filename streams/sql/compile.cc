@@ -52,6 +52,7 @@ std::string hint_for(sqlite::Database& database, std::string_view message) {
     return "count in a subquery with GROUP BY, and join that";
   if (message.ends_with("function trunc()")) return "to cut off after one digit, write trunc(x * 10) / 10.0";
   if (message.starts_with("ambiguous")) return "write TABLE.COLUMN";
+  if (message == "parser stack overflow") return "nest fewer functions, brackets or subqueries";
   if (message.starts_with("row value misused")) return "to count pairs, write count(DISTINCT json_array(a, b))";
   if (text::lower_case(message).starts_with("near \"offset\"")) return "OFFSET needs a LIMIT: write LIMIT -1 OFFSET 10";
   if (message.starts_with("no such function")) return "a query has SQLite's functions, and " + advertised_functions();
