@@ -4,6 +4,17 @@
 #include "ops/erase/sweeper.h"
 
 namespace edgelog::ops::watch {
+namespace {
+
+void report_sweep(Board& board, const Status& swept, std::string& last_problem) {
+  const std::string problem = swept ? "" : "late events of erased people may be shown: " + swept.error().what;
+  if (!problem.empty() && problem != last_problem) LOG(warning, "{}; retrying", problem);
+  last_problem = problem;
+  // The other threads report an outage of the log.
+  board.readiness.report("erasures", !swept && swept.error().code == Code::timeout ? "" : problem);
+}
+
+}  // namespace
 
 // A new term, or a replaced topic of requests, begins again from what the log has.
 void sweep_erased_events(const WatchConfig& config, Board& board) {
@@ -15,11 +26,7 @@ void sweep_erased_events(const WatchConfig& config, Board& board) {
     if (std::exchange(swept_term, term) != term || !sweeper) sweeper.emplace(cluster);
     const Status swept = term == 0 ? Status(Ok{}) : sweeper->step();
     if (!swept && swept.error().code == Code::corrupt) sweeper.reset();
-    const std::string problem = swept ? "" : "late events of erased people may be shown: " + swept.error().what;
-    if (!problem.empty() && problem != last_problem) LOG(warning, "{}; retrying", problem);
-    last_problem = problem;
-    // The other threads report an outage of the log.
-    board.readiness.report("erasures", !swept && swept.error().code == Code::timeout ? "" : problem);
+    report_sweep(board, swept, last_problem);
   }
 }
 

@@ -71,7 +71,7 @@ template <class Response, class Request, class Take>
 void LakeWaits::ask(NodeId node, const Request& request, Take take) {
   Buffer frame;
   wire::encode_request({Request::api.key, lake_round_version, 0, "edgelog-broker"}, request, frame);
-  const auto answered = [this, take](const std::optional<Buffer>& answer) {
+  const auto answered = [this, take = std::move(take)](const std::optional<Buffer>& answer) {
     Response response;
     Bytes body = answer ? Bytes(*answer) : Bytes();
     std::int32_t correlation_id = 0;

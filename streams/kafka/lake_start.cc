@@ -21,6 +21,22 @@ void assume_any_times(Checkpoint& checkpoint, Millis now) {
   checkpoint.oldest = no_time;
 }
 
+bool has_first_window(const Query& query, const Checkpoint& checkpoint) {
+  return query.start != no_time || checkpoint.open != no_time;
+}
+
+// The topics whose log begins too late for a checkpoint; with `all`, each one that has lost any records.
+std::vector<std::string> short_topics(const std::vector<Place>& inputs, const Checkpoints& checkpoints,
+                                      const Positions& first, bool all) {
+  std::vector<std::string> topics;
+  for (std::size_t i = 0; i < checkpoints.size(); ++i) {
+    const Place& place = inputs[i];
+    const bool is_short = first.at(place) > 0 && (checkpoints[i].from <= first.at(place) || all);
+    if (is_short && std::ranges::count(topics, place.topic) == 0) topics.push_back(place.topic);
+  }
+  return topics;
+}
+
 }  // namespace
 
 LakeStart::Need LakeStart::need_of(const Checkpoints& checkpoints, const Positions& first, bool has_offsets) const {
@@ -31,7 +47,7 @@ LakeStart::Need LakeStart::need_of(const Checkpoints& checkpoints, const Positio
     const std::int64_t start = first.at(place);
     if (start == 0 || checkpoint.from > start) continue;
     const bool begins_there = !has_offsets && !query_.start_latest && checkpoint.offset == start;
-    if (checkpoint.offset < start || (begins_there && (query_.start != no_time || checkpoint.open != no_time)))
+    if (checkpoint.offset < start || (begins_there && has_first_window(query_, checkpoint)))
       return Need::closed_windows;
     if (margin_before(query_, place.topic) + query_.silence > day_ms) need = std::max(need, Need::margins);
     if (checkpoint.from < start) need = std::max(need, Need::open_windows);
@@ -57,12 +73,7 @@ Status LakeStart::open_tables(const std::vector<std::string>& topics, Millis win
 Status LakeStart::plan(Checkpoints& checkpoints, const Positions& first, bool has_offsets) {
   const Need need = need_of(checkpoints, first, has_offsets);
   if (need == Need::nothing) return Ok{};
-  std::vector<std::string> topics;
-  for (std::size_t i = 0; i < checkpoints.size(); ++i) {
-    const Place& place = task_.inputs[i];
-    const bool is_short = first.at(place) > 0 && (checkpoints[i].from <= first.at(place) || need >= Need::first_window);
-    if (is_short && std::ranges::count(topics, place.topic) == 0) topics.push_back(place.topic);
-  }
+  const std::vector<std::string> topics = short_topics(task_.inputs, checkpoints, first, need >= Need::first_window);
   first_open_ = oldest_open(checkpoints, query_.windows);
   if (first_open_ == no_time && need <= Need::open_windows)
     first_open_ = query_.windows.first_containing(std::ranges::min(checkpoints, {}, &Checkpoint::oldest).oldest);
