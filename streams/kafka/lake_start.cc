@@ -26,7 +26,7 @@ bool has_first_window(const Query& query, const Checkpoint& checkpoint) {
 }
 
 // The topics whose log begins too late for a checkpoint; with `all`, each one that has lost any records.
-std::vector<std::string> short_topics(const std::vector<Place>& inputs, const Checkpoints& checkpoints,
+std::vector<std::string> short_topics(const std::vector<Place>& inputs, const std::vector<Checkpoint>& checkpoints,
                                       const Positions& first, bool all) {
   std::vector<std::string> topics;
   for (std::size_t i = 0; i < checkpoints.size(); ++i) {
