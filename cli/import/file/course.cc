@@ -16,7 +16,8 @@ void CounterCourse::note_day(std::int64_t time_ms, double value) {
 void CounterCourse::add(std::int64_t time_ms, double value) {
   note_day(time_ms, value);
   if (value < 0) ++negatives_;
-  (value < 0 ? sum_below_zero_ : sum_above_zero_) += std::abs(value);
+  sum_below_zero_ += std::max(-value, 0.0);
+  sum_above_zero_ += std::max(value, 0.0);
   double earlier = std::exchange(last_, value), later = value;
   const std::int64_t step_ms = time_ms - std::exchange(last_ms_, time_ms);
   if (readings_++ == 0 || step_ms == 0) return;
