@@ -115,11 +115,13 @@ class Shortcuts(LakeTest):
         self.assertRegex(notes[-1], 'exceeded scratch.*DuckDB .* the lake')
 
     def test_what_a_partial_row_cannot_hold_goes_the_general_way(self):
-        def answer(topic, values, sql):
-            self.fill(topic, [{'key': 'ams/hall', 'timestamp': START + n * DAY, 'value': one} for n, one in enumerate(values)])
-            return [row[1:] for row in self.rows_of(sql.format(topic), '--window', '1d', way='general')]
+        def answer(topic, values, sql, key='ams/hall', way='general'):
+            self.fill(topic, [{'key': key, 'timestamp': START + n * DAY, 'value': one} for n, one in enumerate(values)])
+            return [row[1:] for row in self.rows_of(sql.format(topic), '--window', '1d', way=way)]
 
-        self.assertEqual(answer('own', ['{"device":"a"}'], 'SELECT device FROM {} GROUP BY 1'), [('a',)])
+        own = ['{"device":"a"}'], 'SELECT device FROM {} GROUP BY 1'
+        self.assertEqual(answer('keyless', *own, key=None), [('a',)])
+        self.assertEqual(answer('own', *own, way='fold'), [('hall',)])  # The key's device wins over the field.
         self.assertEqual(answer('wide', ['{"t":1}', '{"t":1e999}'], 'SELECT count(*), sum(t) FROM {}'), [(1, 1)])
         self.assertEqual(answer('huge', ['{"t":1}', '{"t":1e308}'], 'SELECT sum(t) FROM {}'), [(1,), (1e308,)])
         self.assertEqual(answer('words', ['{"t":1}'], 'SELECT count(*) FROM {} WHERE device > 5'), [(0,)])
