@@ -169,9 +169,9 @@ Status Finder::judge(lake::Eraser& eraser, const lake::Columns& columns, const l
         topic_, {{partition.value(), partition.value()}, {offset, offset}, {producer.value(), producer.value()}});
     TRY(may_be_hidden);
     const bool is_named = matches[row] == lake::Eraser::Match::named;
-    found_.named += is_named ? 1 : 0;
+    found_.named += static_cast<int>(is_named);
     if (*may_be_hidden && taken_back_.has(topic_, places[row])) continue;
-    found_.loose += is_named ? 0 : 1;
+    found_.loose += static_cast<int>(!is_named);
     if (!is_named) continue;
     found_.shown.insert({partition.value(), offset, time_ms});
     const std::string key = lake::key_of(rows, row);
