@@ -40,7 +40,7 @@ struct Question {
   std::vector<std::pair<std::string, std::string>> tables;  // name and file
   std::vector<JoinedTopic> joined_topics;
   std::shared_ptr<const ops::ReplacementList> replacements;  // null unless the SELECT calls consumption()
-  std::vector<std::string> event_topics;  // They hold rows, but --events asks for every version.
+  std::vector<std::string> event_topics;                     // They hold rows, but --events asks for every version.
   bool accepts_partial = false;
   bool by_arrival = false;  // otherwise the period and the windows go by event_time
   Millis asked_at = 0;
