@@ -17,7 +17,7 @@ import precompiled
 import sources
 
 FLAGS = ['-std=c++20', '-w', '-I.', '-isystem', 'build/debian/usr/include', '-isystem', '/usr/include/postgresql',
-         '-x', 'c++-header']
+         '-isystem', '/usr/include/mariadb', '-isystem', 'build/debian/usr/include/mariadb', '-x', 'c++-header']
 
 
 @functools.cache
