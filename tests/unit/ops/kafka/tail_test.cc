@@ -83,7 +83,8 @@ struct EmptyLake final : EarlierEvents {
 class RecentEventsTest : public testing::Test {
  protected:
   std::vector<std::int64_t> found_in(Range range, std::size_t step_bytes = SIZE_MAX) {
-    Search search{.topic = "climate", .earlier = &lake};
+    // For a topic of events, the reader would ask a broker which of them are erased.
+    Search search{.topic = "edgelog.gaps", .earlier = &lake};
     const RecentEvents recent(login, search, {tail.part_of(range, north)});
     std::vector<std::int64_t> found;
     while (range.size() > 0) {
