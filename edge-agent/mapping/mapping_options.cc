@@ -74,13 +74,17 @@ Status set_full_topic(const std::string& full_topic, Mapping& mapping) {
                            full_topic)};
 }
 
+bool is_plain_topic(const std::string& topic) {
+  const bool has_empty_level = topic.ends_with('/') || topic.find("//") != std::string::npos;
+  return !has_empty_level && topic.find('{') == std::string::npos && TopicPattern::parse(topic);
+}
+
 Status set_base_topic(std::string base, Mapping& mapping) {
   const Error wrong{Code::invalid,
                     fmt::format(R"(base_topic: a topic without wildcards, such as "home/z2m", not '{}')", base)};
   if (base.ends_with("/#")) base.pop_back();
   if (base.ends_with('/')) base.pop_back();
-  const bool has_empty_level = base.ends_with('/') || base.find("//") != std::string::npos;
-  if (has_empty_level || base.find('{') != std::string::npos || !TopicPattern::parse(base)) return wrong;
+  if (!is_plain_topic(base)) return wrong;
   if (fits_any({"*%prefix%*", "*%topic%*"}, base)) return set_full_topic(base, mapping);
   if (mapping.entities.used()) {
     mapping.entities.statestream = base;

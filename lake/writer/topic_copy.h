@@ -90,6 +90,7 @@ class TopicCopy {
   void skip_returned_records(std::int32_t partition, const LogFacts& returned);
   Result<bool> owes_all_offsets(const std::map<std::int32_t, LogFacts>& facts);
   Status compare_positions();
+  void discard_if_stopped();
   void note(std::int32_t partition, const Position& stored, const Resumption& next);
   void decide_on_replaced(const std::vector<std::int32_t>& replaced, const std::map<std::int32_t, LogFacts>& facts);
   Result<std::vector<Senders::Run>> senders_of(std::int32_t partition, std::span<const rdkafka::Record> records);

@@ -102,13 +102,16 @@ Status TopicCopy::compare_positions() {
   if (!skipped.partitions.empty())
     note_hole(table_->pending().eras, skipped.hole(table_->table(), table_->pending(), around_.log, topic_));
   decide_on_replaced(replaced, *facts);
-  if (around_.senders && !stopped_.empty()) {
-    // A partition that was empty fits any log. Its new rows would belong to a topic that a restore is about to replace.
-    table_->discard_pending();
-    end_offsets_at_start_.clear();
-  }
+  discard_if_stopped();
   TRY(note_era(*facts, replaced));
   return table_->has_pending() ? table_->commit(io::wall_now()) : Ok{};
+}
+
+// A partition that was empty fits any log. Its new rows would belong to a topic that a restore is about to replace.
+void TopicCopy::discard_if_stopped() {
+  if (!around_.senders || stopped_.empty()) return;
+  table_->discard_pending();
+  end_offsets_at_start_.clear();
 }
 
 void TopicCopy::note(std::int32_t partition, const Position& stored, const Resumption& next) {
