@@ -10,6 +10,7 @@
 #include "ops/kafka/compaction.h"
 #include "ops/kafka/follower.h"
 #include "ops/kafka/places.h"
+#include "ops/kafka/replays.h"
 #include "ops/kafka/table_writer.h"
 #include "ops/kafka/workers.h"
 #include "ops/model/watched.h"
@@ -32,6 +33,7 @@ constexpr std::array setting_kinds{
     SettingKind{undone_topic, "/meter/", ""},
     SettingKind{undone_topic, expiry_mark_prefix, "retention mark"},
     SettingKind{undone_topic, erased_places_prefix, ""},
+    SettingKind{undone_topic, replay_prefix, ""},
     SettingKind{undone_topic, "", "undone import"},
     SettingKind{lake::erasures_topic, "", "erasure request"},
     SettingKind{watch_topic, "import/", "import"},
@@ -45,6 +47,7 @@ constexpr std::array setting_kinds{
     SettingKind{"edgelog.sites", "order/", "bundle order"},
     SettingKind{"edgelog.sites", "forgotten/", "forgotten agent"},
     SettingKind{workers_topic, "group/", "group declaration"},
+    SettingKind{workers_topic, replay_prefix, ""},
     SettingKind{"edgelog.pipeline", "definition", "pipeline"},
 };
 
