@@ -8,19 +8,12 @@
 #include "ops/kafka/declarations.h"
 #include "ops/kafka/follower.h"
 #include "ops/kafka/groups.h"
-#include "ops/model/object.h"
-#include "ops/model/watched.h"
 
 namespace edgelog::ops::importing {
 namespace {
 
 Error unfit_topic(const std::string& topic, std::string_view why) {
   return {Code::locked, fmt::format("the topic {} {}; choose another --topic", topic, why)};
-}
-
-Status read_whole_table(Cluster& cluster, const std::string& topic, const Reader::Visit& visit) {
-  Follower follower(cluster, topic);
-  return cluster.retrying([&] { return follower.read_on(visit); });
 }
 
 Status check_settings(Cluster& cluster, const std::string& topic, Target& target) {
@@ -44,49 +37,23 @@ Status check_settings(Cluster& cluster, const std::string& topic, Target& target
   return Ok{};
 }
 
-// A stopped query counts too, because it reads on where it was. Checkpoints have had `timed` since 0.7.
+// A stopped query counts too, because it reads on where it was.
 Status check_query(Cluster& cluster, const Group& group, const std::string& topic, Target& target) {
   const std::string name = group.name.substr(cli::query_group_prefix.size());
   const auto checkpoints = read_offset_metadata(cluster, group.name);
   TRY(checkpoints);
-  bool skips_history = false;
   for (const OffsetMetadata& checkpoint : *checkpoints) {
     const auto stored = json::Object::parse(checkpoint.text);
     if (stored && stored->text("to") == topic) return unfit_topic(topic, "holds the results of the query " + name);
-    skips_history = skips_history || (stored && stored->has("timed"));
   }
-  const bool reads_topic = std::ranges::count(group.topics, topic) > 0;
-  if (reads_topic) target.queries.push_back(name);
-  if (skips_history || !reads_topic) return Ok{};
-  return Error{Code::locked,
-               fmt::format("the query {} last ran before version 0.7, and would take the history for news; upgrade and "
-                           "start edgelog-streams, or if the query is retired, run: edgelog group delete {}",
-                           name, group.name)};
+  if (std::ranges::count(group.topics, topic) > 0) target.queries.push_back(name);
+  return Ok{};
 }
 
-Status check_watcher(Cluster& cluster) {
-  json::Reader reader;
-  bool is_old = false;
-  const Reader::Visit visit = [&](const EventView& record) {
-    if (record.key() == watch_state_key)
-      is_old = record.record.value && !Object::parse(reader, record.value()).is_true("imports");
-    return true;
-  };
-  TRY(read_whole_table(cluster, watch_topic, visit));
-  if (!is_old) return Ok{};
-  return Error{Code::locked,
-               "`edgelog watch` last ran before version 0.7, and would read the history; upgrade and start it, "
-               "or if it is retired, run: edgelog topic delete edgelog.watch"};
-}
-
-// A lake that was removed has no group.
-Status check_lakes(Cluster& cluster, const std::string& topic, const std::vector<Group>& groups, Target& target) {
-  json::Reader reader;
-  std::map<std::string, bool> is_old;
+Status read_lakes(Cluster& cluster, const std::string& topic, Target& target) {
   const Reader::Visit visit = [&](const EventView& record) {
     if (record.key().starts_with(lake::description_prefix)) {
       const std::string name(record.key().substr(lake::description_prefix.size()));
-      is_old[name] = record.record.value && !Object::parse(reader, record.value()).is_true("imports");
       std::erase(target.lakes, name);
       const auto described = lake::decode_description(record.value());
       if (described && std::ranges::count(described->tables, topic) > 0) target.lakes.push_back(name);
@@ -95,15 +62,8 @@ Status check_lakes(Cluster& cluster, const std::string& topic, const std::vector
     }
     return true;
   };
-  TRY(read_whole_table(cluster, lake::erasures_topic, visit));
-  for (const auto& [name, old] : is_old)
-    if (old && !target.erasures.empty() &&
-        find_named(groups, fmt::format("{}{}{}", lake::group_prefix, name, lake::group_suffix)))
-      return Error{Code::locked,
-                   fmt::format("the lake {} last ran before version 0.7, and would take back what was erased from {}; "
-                               "upgrade and start edgelog-connect",
-                               name, topic)};
-  return Ok{};
+  Follower follower(cluster, lake::erasures_topic);
+  return cluster.retrying([&] { return follower.read_on(visit); });
 }
 
 }  // namespace
@@ -120,8 +80,7 @@ Result<Target> check_target(Cluster& cluster, const std::string& topic) {
     else if (!group.internal() && std::ranges::count(group.topics, topic) > 0)
       target.other_groups.push_back(group.name);
   }
-  TRY(check_watcher(cluster));
-  TRY(check_lakes(cluster, topic, groups, target));
+  TRY(read_lakes(cluster, topic, target));
   // Only these name a topic before it exists.
   const auto offers = read_offers(cluster);
   TRY(offers);

@@ -105,16 +105,6 @@ class NoNews(harness.TestCase):
         for topic, code, words in (('latest', 1, 'compacted'), ('setpoints', 1, 'commands'), ('edgelog.fleet', 2, '--topic')):
             self.assertIn(words, world.run(*export(topic, [1]), code=code).stderr)
 
-    def test_a_watcher_or_query_from_before_0_7_stops_it(self):
-        world.run(*export('mixed', [1]))
-        world.commit('edgelog-streams.old', 'mixed', [0])
-        self.assertIn('the query old last ran before', world.run(*export('mixed', [2]), code=1).stderr)
-        world.run('group', 'delete', 'edgelog-streams.old', '--yes')
-        world.produce('edgelog.watch', [('state', {'v': 1})])
-        self.assertIn('`edgelog watch` last ran before', world.run(*export('mixed', [2]), code=1).stderr)
-        world.produce('edgelog.watch', [('state', None)])
-        world.run(*export('mixed', [2]))
-
     def test_alarms_and_latest_values_stay_as_they_are_also_behind_a_query(self):
         world.topic('water')
         self.enterContext(Sites('ams'))
