@@ -63,23 +63,12 @@ std::int64_t select_by_event_time(Search& search) {
   return from_ms > device_lead_ms_max ? from_ms - device_lead_ms_max : at_start;
 }
 
-// With order=newest and without `by`, version 0.6 went by the timestamp and 0.7 by event_time, so either counts.
-std::int64_t select_by_either_time(Search& search) {
-  const std::int64_t from_ms = std::exchange(search.filter.from_ms, INT64_MIN);
-  const std::int64_t to_ms = std::exchange(search.filter.to_ms, INT64_MAX);
-  search.also = [from_ms, to_ms](const EventView& event) {
-    const auto is_in_period = [&](std::int64_t ms) { return ms >= from_ms && ms < to_ms; };
-    return is_in_period(event.time_ms) || is_in_period(when_happened(event).at_ms);
-  };
-  return from_ms > device_lead_ms_max ? from_ms - device_lead_ms_max : at_start;
-}
-
 // Without `by`, a script that reads forwards goes by timestamps, so that it misses no late upload.
 Result<std::int64_t> select_by_time(const http::Request& request, Search& search, bool is_chart) {
   const std::string_view by = request.parameter("by");
-  const bool with_parts = !request.parameter("with_parts").empty();
-  if (by.empty() && !is_chart && request.parameter("order") == "newest") return select_by_either_time(search);
-  if (by.empty() ? is_chart || with_parts : by == "event_time") return select_by_event_time(search);
+  const bool looks_back =
+      is_chart || !request.parameter("with_parts").empty() || request.parameter("order") == "newest";
+  if (by.empty() ? looks_back : by == "event_time") return select_by_event_time(search);
   if (by.empty() || by == "timestamp") return std::max(search.filter.from_ms, at_start);
   return Error{Code::invalid, "by: expected timestamp or event_time"};
 }

@@ -122,14 +122,10 @@ def cluster(args, bin_dir, folder, security):
     return Brokers(bin_dir, folder, folder / 'logs', args.base_port, nodes=args.nodes, security=security)
 
 
-def mapping_of(args: argparse.Namespace, folder: Path, site: str) -> Path | str:
-    """New sites use `json`. Sites that --data continues keep `plain-json`, which was the default up to 0.3."""
+def mapping_of(args: argparse.Namespace, site: str) -> Path | str:
     if args.mapping:
         return Path(args.mapping).absolute() if Path(args.mapping).is_file() else str(args.mapping)
-    if args.pipeline and (own := pipeline_folder.mapping_of(args.pipeline, site)):
-        return own
-    numbered = any('mapping = "plain-json"' in file.read_text() for file in folder.glob('*/agent.toml'))
-    return 'plain-json' if numbered else 'json'
+    return (args.pipeline and pipeline_folder.mapping_of(args.pipeline, site)) or 'json'
 
 
 def chosen_programs(args: argparse.Namespace) -> Path:
@@ -164,7 +160,7 @@ def main():
         stack = Stack(bin_dir, folder, args.base_port, list(dict.fromkeys([*args.agents, *args.sites])),
                       args.topics, brokers.bootstrap if brokers else ','.join(args.brokers), args.gateways,
                       security=security)
-        mappings = {name: mapping_of(args, folder, name) for name in args.sites}
+        mappings = {name: mapping_of(args, name) for name in args.sites}
         sites = [Site(stack, k, name, mappings[name], name, link=False) for k, name in enumerate(args.sites)]
         given_labels = pipeline_folder.sites_of(args.pipeline) if args.pipeline else {}
         labels = {name: labels_of(name, args.zone, given_labels.get(name, {})) for name in args.sites}

@@ -105,12 +105,8 @@ Status run_source(const KafkaSettings& kafka, const SourceConfig& config, Report
     source.on_copied = [&] { first_copy.complete(); };
     return source.run();
   };
-  // In one group, a sink of the same name would compete with the source for the topic's partition. But access lists
-  // may allow only that group, which earlier releases used.
+  // In one group, a sink of the same name would compete with the source for the topic's partition.
   auto status = as_member(kafka, "source", config.name, "connect-" + config.name + ".source", {config.topic}, compare);
-  if (status || status.error().code != Code::unsupported) return status;
-  LOG(warning, "{0}: may not join the group connect-{0}.source; trying connect-{0}", config.name);
-  status = as_member(kafka, "source", config.name, "connect-" + config.name, {config.topic}, compare);
   if (status || status.error().code != Code::unsupported) return status;
   return Error{
       Code::unsupported,

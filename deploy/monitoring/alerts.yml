@@ -106,7 +106,7 @@ groups:
           remedy: "`edgelog status` names the offsets. Put the objects back from a copy of the bucket."
 
       - alert: EdgelogEventsWaitForLake
-        expr: edgelog_alert_active{kind="lake_wait"} > 0
+        expr: edgelog_alerts{kind="lake_wait"} == 1
         for: 10m
         labels: {severity: critical}
         annotations:
@@ -330,7 +330,7 @@ groups:
       - alert: EdgelogNeedsAttention
         expr: >-
           edgelog_alerts{class!="record",
-            kind!~"alarm|log_down|unreadable|node_offline|partition_offline|under_replicated|overdue|backup|backup_overdue",
+            kind!~"alarm|log_down|unreadable|node_offline|partition_offline|under_replicated|overdue|lake_wait|backup|backup_overdue",
             kind!~"silent|offline|log_full|blocked|unwell|twin|misplaced|register_lost|order|upgrade|catching_up|clock|server_clock",
             kind!~"site_silent|devices|hub|watch|paused|lost_events|dead_letters|group_lag|group_overtaken|connector|query|worker"} == 1
         for: 5m

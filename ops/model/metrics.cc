@@ -211,11 +211,6 @@ void expose_totals(Exposition& out, const Snapshot& snapshot) {
     out.labels(labelled("state", state));
     out.add("edgelog_fleet_agents", std::ranges::count(snapshot.agents, state, &Agent::state_name), "Agents by state.");
   }
-  for (const char* kind : {"group_expiring", "lake_wait", "restored", "stuck", "unmarked_viewers"}) {
-    out.labels(labelled("kind", kind));
-    out.add("edgelog_alert_active", std::ranges::count(snapshot.alerts, std::string_view(kind), &Alert::kind),
-            "1 for an active alert of five kinds; edgelog_alerts has all.");
-  }
 }
 
 }  // namespace

@@ -117,20 +117,18 @@ def guarded_listener(world: Connectors, *groups: str) -> str:
     return guarded
 
 
-def a_source_keeps_its_earlier_group_where_only_that_is_allowed(world: Connectors, _: Postgres) -> None:
-    guarded = guarded_listener(world, 'connect-old', 'connect-new.source')
+def a_source_names_the_group_that_it_may_not_join(world: Connectors, _: Postgres) -> None:
+    guarded = guarded_listener(world, 'connect-allowed.source', 'connect-denied')
     in_file(world, 'CREATE TABLE rooms AS SELECT 1 AS id')
     database = 'sqlite:sink.db'  # found beside the worker's file
-    worker = world.worker(''.join(source(database, name, table='rooms', key='{id}') for name in ('old', 'new', 'denied')))
+    worker = world.worker(''.join(source(database, name, table='rooms', key='{id}') for name in ('allowed', 'denied')))
     worker.process.command += ['--brokers', guarded]
     worker.start()
-    for name in ('old', 'new'):
-        world.expect(lambda name=name: latest(world, name), {'1': {'id': 1}})
-    with Connection(world.port) as broker:
-        groups = broker.call('ListGroups', 1)['groups']
-    assert {one['group'] for one in groups} == {'connect-old', 'connect-new.source'}
-    world.wait(lambda: 'connect-denied.source' in worker.reason('denied'), 'the third names the group that it needs')
+    world.expect(lambda: latest(world, 'allowed'), {'1': {'id': 1}})
+    world.wait(lambda: 'connect-denied.source' in worker.reason('denied'), 'the second names the group that it needs')
     assert worker.state('denied') == 'waiting' and not latest(world, 'denied')
+    with Connection(world.port) as broker:
+        assert [one['group'] for one in broker.call('ListGroups', 1)['groups']] == ['connect-allowed.source']
 
 
 def a_check_commits_nothing_and_sees_a_wrong_topic(world: Connectors, postgres: Postgres) -> None:
@@ -196,5 +194,5 @@ ALL = [
     a_log_from_a_backup_is_compared,
     a_waiting_source_lets_postgres_shut_down,
     a_check_commits_nothing_and_sees_a_wrong_topic,
-    a_source_keeps_its_earlier_group_where_only_that_is_allowed,
+    a_source_names_the_group_that_it_may_not_join,
 ]

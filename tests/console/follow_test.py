@@ -161,7 +161,7 @@ def test_a_login_whose_readers_are_stuck_is_refused_and_alarms_still_open():
             os.kill(broker, signal.SIGCONT)
 
 
-def test_newest_first_omits_no_event_of_either_time():
+def test_newest_first_goes_by_event_time_unless_told_otherwise():
     now, hour = now_ms(), 3_600_000
     estate.edgelog('topic', 'create', 'late', '--partitions', '1')
     estate.edgelog(
@@ -176,7 +176,7 @@ def test_newest_first_omits_no_event_of_either_time():
     for begin, found_by in ((now - hour, 'timestamp'), (now - 3 * hour, 'event_time'), (now - 5 * hour, None)):
         for by in ('', 'timestamp', 'event_time'):
             answer = ask('late', 'admin', wait_ms='', order='newest', from_ms=begin, to_ms=begin + 2 * hour, by=by)
-            assert states(answer) == (['late'] if found_by and by in ('', found_by) else []), (begin, by)
+            assert states(answer) == (['late'] if (by or 'event_time') == found_by else []), (begin, by)
 
 
 def test_a_cursor_that_retention_has_overtaken_says_so():
