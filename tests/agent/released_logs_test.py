@@ -40,7 +40,7 @@ class ReleasedLogs(harness.TestCase):
             with self.subTest(folder.relative_to(self.folder).as_posix()):
                 about, rows = self.read(folder)
                 has_small_pages = folder.parent.name.startswith(
-                    ('203ac82d', '333ea10b', '0.', 'a06554df', '77fea16d', '6a86c13b')
+                    ('203ac82d', '333ea10b', '0.', 'a06554df', '77fea16d', '6a86c13b', '81cb3e4a')
                 )
                 self.assertEqual((about['format'], about['page']), (3, 1024) if has_small_pages else (2, 4096))
                 done = self.call(

@@ -38,9 +38,12 @@ class ReleasedLogins(Security):
 
 
 class Sample(harness.TestCase):
+    commit, viewer = '6a86c13b', 'tenant'
+    inputs = (('json', 'json'), ('homeassistant-4', 'homeassistant-5'))  # the name and the mapping of each
+
     def setUp(self):
         super().setUp()
-        archive = harness.ROOT / 'tests/released/estate/6a86c13b.tar.zst'
+        archive = harness.ROOT / f'tests/released/estate/{self.commit}.tar.zst'
         subprocess.run(['tar', '--zstd', '--no-same-owner', '-xf', archive, '-C', self.folder], check=True)
         self.cloud, self.base = self.folder / 'cloud', free_base_port()
         self.logins = ReleasedLogins(self.bin, self.cloud / 'security')
@@ -64,8 +67,8 @@ class Sample(harness.TestCase):
         flags = [*self.logins.client_flags('console'), '--logins']
         self.console = self.start_service(Console(self.bin, self.stack.brokers, harness.free_port(), self.folder, flags=flags))
 
-    def seen_by_tenant(self, path, **query):
-        secret = base64.b64encode(b'tenant:' + self.logins.password('tenant').read_bytes().strip()).decode()
+    def seen_by_viewer(self, path, **query):
+        secret = base64.b64encode(f'{self.viewer}:'.encode() + self.logins.password(self.viewer).read_bytes().strip()).decode()
         url = f'{self.console.url}/api/v1/{path}?{urllib.parse.urlencode(query)}'
         request, refusals = urllib.request.Request(url, headers={'Authorization': f'Basic {secret}'}), []
 
@@ -80,15 +83,26 @@ class Sample(harness.TestCase):
 
         return until(ask, lambda: refusals[-1])
 
+    def start_sink(self):
+        settings = f'[sink.doors]\ntopics = ["doors"]\ndatabase = "sqlite:{self.folder}/doors.db"\n'
+        flags = '--brokers', self.stack.brokers, '--admin', f'127.0.0.1:{harness.free_port()}', *self.logins.client_flags('admin')
+        self.start('sink', self.bin / 'edgelog-connect', '--config', write_text(self.folder / 'sink.toml', settings), *flags)
+
+    def sunk(self):
+        with contextlib.closing(sqlite3.connect(self.folder / 'doors.db', timeout=60)) as database:
+            return [number for (number,) in database.execute('SELECT i FROM doors ORDER BY i')]
+
+    def rows_in_lake(self, table):
+        metadata = self.cloud / 'lake/topics' / table / 'metadata'
+        newest = json.loads((metadata / f'v{(metadata / "version-hint.text").read_text()}.metadata.json').read_text())
+        return int(newest['snapshots'][-1]['summary']['total-records'])
+
     def start_site(self):
         """Returns a device. Its server is new, so it retains no announcement."""
         port = self.stack.ports.site(0)
         self.start('site', find_mosquitto(), '-c', mosquitto.write_site(self.folder / 'site', port)['conf'])
         until(lambda: port_answers(port), 'the site has its MQTT server')
-        inputs = '[[input]]\n'.join(
-            f'name = "{name}"\nmapping = "{mapping}"\nport = {port}\n'
-            for name, mapping in (('json', 'json'), ('homeassistant-4', 'homeassistant-5'))
-        )
+        inputs = '[[input]]\n'.join(f'name = "{name}"\nmapping = "{mapping}"\nport = {port}\n' for name, mapping in self.inputs)
         config = agent_config(
             self.folder / 'agent.toml',
             self.stack,
@@ -107,15 +121,6 @@ class Sample(harness.TestCase):
 
 
 class Doors(Sample):
-    def start_sink(self):
-        settings = f'[sink.doors]\ntopics = ["doors"]\ndatabase = "sqlite:{self.folder}/doors.db"\n'
-        flags = '--brokers', self.stack.brokers, '--admin', f'127.0.0.1:{harness.free_port()}', *self.logins.client_flags('admin')
-        self.start('sink', self.bin / 'edgelog-connect', '--config', write_text(self.folder / 'sink.toml', settings), *flags)
-
-    def sunk(self):
-        with contextlib.closing(sqlite3.connect(self.folder / 'doors.db', timeout=60)) as database:
-            return [number for (number,) in database.execute('SELECT i FROM doors ORDER BY i')]
-
     def test_the_site_refills_and_the_log_the_sink_and_the_follower_have_each_event_once(self):
         self.stack.start(120)
         before = self.rows('consume', 'doors')
@@ -137,7 +142,7 @@ class Doors(Sample):
         for after, numbers in (('', [1, 2, 3, 4, 5, 6]), ((self.folder / 'cursor').read_text().strip(), [4, 5, 6])):
             found, step = [], {'next': after}
             while not found or step['next']:
-                step = self.seen_by_tenant('topics/doors/messages', wait_ms=0, after=step['next'])
+                step = self.seen_by_viewer('topics/doors/messages', wait_ms=0, after=step['next'])
                 self.assertTrue(step['messages'] or step['next'], step)
                 found += [json.loads(message['value'])['i'] for message in step['messages']]
             self.assertEqual(found, numbers)
@@ -178,7 +183,7 @@ class History(Sample):
         self.assertEqual([(row['state'], row['events']) for row in imports], [('finished', 365), ('undone', 100)])
         self.assertEqual([(row['rows'], row['waits_for']) for row in self.rows('lake', 'erasures')], [(100, [])])
         self.start_console()
-        use = self.seen_by_tenant('use/north', by='month', since='2023-01-01', until='2023-12-31', zone='UTC')
+        use = self.seen_by_viewer('use/north', by='month', since='2023-01-01', until='2023-12-31', zone='UTC')
         self.assertEqual((use['missing'], sum(bar['use']['used'] for bar in use['bars'])), ('', 3630))
 
     def test_the_lake_has_the_kept_import_and_goes_on(self):
@@ -186,14 +191,8 @@ class History(Sample):
         flags = '--site', 'north', '--topic', 'energy', '--field', 'kWh=energy_wh*1000', '--zone', 'UTC', '--total', '--yes'
         self.assertIn('was imported before', self.attempt('import', self.folder / 'main.csv', *flags).stderr)
         self.start_site().complete(Message('events/energy/main', '{"energy_wh":60000000}', 1))
-        metadata = self.cloud / 'lake/topics/energy/metadata'
-
-        def rows_in_lake():
-            newest = json.loads((metadata / f'v{(metadata / "version-hint.text").read_text()}.metadata.json').read_text())
-            return int(newest['snapshots'][-1]['summary']['total-records'])
-
-        until(lambda: rows_in_lake() > 365, 'the lake has the new reading')
-        self.assertEqual((rows_in_lake(), self.readings()), (366, [('north/main', 366)]))
+        until(lambda: self.rows_in_lake('energy') > 365, 'the lake has the new reading')
+        self.assertEqual((self.rows_in_lake('energy'), self.readings()), (366, [('north/main', 366)]))
 
     def test_the_backup_brings_back_the_log_and_the_lake(self):
         (backup,), root = self.folder.glob('backups/*.backup'), self.folder / 'root'
