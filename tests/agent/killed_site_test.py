@@ -11,7 +11,7 @@ class KilledSite(SiteCase):
     def setUp(self):
         super().setUp()
         self.stack.start()
-        self.start_agent(self.bin)
+        self.start_agent()
         self.agent.deliver({'stream': 'doors', 'device': 'hall', 'n': 1}, TIMEOUT)
         self.agent.close()
 
@@ -26,7 +26,7 @@ class KilledSite(SiteCase):
         """The agent takes a minute to believe that the log went back, because the new topic has no later leader epoch."""
         self.cloud.run('topic', 'delete', 'doors', '--yes')
         self.cloud.topic('doors', partitions=3)
-        self.start_agent(self.bin)
+        self.start_agent()
         self.agent.write({'stream': 'doors', 'device': 'hall', 'n': 2})
         harness.until(
             lambda: '"n":2' in self.cloud.run('consume', 'doors', '--values').stdout,

@@ -1,17 +1,14 @@
-"""A site that asks for its topics, with real processes, also beside the programs of 0.3 or those of --released DIR."""
+"""A site that asks for its topics, with real processes."""
 
 import json
 
-import pytest
 from procs import metrics, ready
 
-from tests.broker.upgrading import build_release
 from tests.support import harness
 from tests.support.agent import Agent
 from tests.support.installation import Installation, free_base_port
 
 AGENT, TIMEOUT = 'site-1', 90
-RELEASE = '79aa7bc'  # 0.3 is the last release whose sites do not ask for their topics.
 
 
 class SiteCase(harness.TestCase):
@@ -20,9 +17,9 @@ class SiteCase(harness.TestCase):
         self.cloud = self.enterContext(Installation(self.bin, base=free_base_port()))
         self.stack = self.cloud.add_gateways([AGENT])
 
-    def start_agent(self, programs, *flags):
+    def start_agent(self, *flags):
         self.agent = Agent(
-            programs,
+            self.bin,
             AGENT,
             self.folder / 'agent.log',
             '--id',
@@ -60,23 +57,19 @@ class SiteCase(harness.TestCase):
     def reported(self, stream, **fields):
         return any(each['topic'] == stream and fields.items() <= each.items() for each in self.last_record().get('streams', []))
 
-    def restart_gateway(self, programs):
+    def restart_gateway(self):
         gateway = self.stack.gateways[0]
         gateway.stop()
-        gateway.command[0] = str(programs / 'edgelog-gateway')
         gateway.start()
         self.until(lambda: ready(self.stack.admins()[0]), 'the gateway is ready')
-
-    def agent_log(self):
-        return (self.folder / 'agent.log').read_text()
 
 
 class QuietSite(SiteCase):
     def test_a_new_gateway_and_a_new_leader_call_an_idle_site(self):
         self.stack.start()
-        self.start_agent(self.bin)
+        self.start_agent()
         self.deliver('doors')
-        self.restart_gateway(self.bin)
+        self.restart_gateway()
         self.until(lambda: self.of_gateway('site_lists_total') > 0, 'the new gateway has called, and was asked')
         calls = self.of_gateway('site_calls_total')
         self.assertGreater(calls, 0)
@@ -89,42 +82,9 @@ class QuietSite(SiteCase):
 
     def test_on_a_metered_link_a_door_overtakes_a_reading(self):
         self.stack.start()
-        self.start_agent(self.bin, '--link', 'metered')
+        self.start_agent('--link', 'metered')
         self.write('climate')
         self.deliver('doors')
         self.until(lambda: self.reported('doors', acknowledged=1), 'the fleet shows the door')
         self.assertTrue(self.reported('climate', backlog=1, oldest_ms=-1), self.last_record())
         self.assertEqual(self.last_record()['pulse_ms'], 3_600_000)
-
-
-@pytest.mark.full
-@pytest.mark.apart
-class BesideARelease(SiteCase):
-    @classmethod
-    def setUpClass(cls):
-        cls.released = cls.args.released or build_release(RELEASE, ('edgelog-agent', 'edgelog-gateway'))
-        if not cls.released:
-            harness.skip(f'needs {RELEASE} in git, or --released')
-
-    def test_a_released_agent_gets_new_topics_from_a_new_gateway(self):
-        self.stack.start()
-        self.start_agent(self.released)
-        self.deliver('doors')
-        self.until(lambda: self.of_gateway('heartbeats_total') > 4, 'the broadcast has only named topics by now')
-        self.deliver('climate')
-        self.deliver('doors')
-        self.assertNotIn('pulse_ms', self.last_record())
-        self.assertEqual(self.of_gateway('site_lists_total'), 0)
-
-    def test_a_new_agent_follows_gateways_through_an_upgrade_and_back(self):
-        self.stack.gateways[0].command[0] = str(self.released / 'edgelog-gateway')
-        self.stack.start()
-        self.start_agent(self.bin)
-        self.deliver('doors')
-        self.assertEqual(self.agent_log().count('listening for the list'), 1)
-        self.restart_gateway(self.bin)
-        self.until(lambda: self.of_gateway('site_lists_total') > 0, 'the agent has a list of its own')
-        self.deliver('climate')
-        self.restart_gateway(self.released)
-        self.deliver('energy')
-        self.assertEqual(self.agent_log().count('listening for the list'), 2)

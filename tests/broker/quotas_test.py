@@ -4,13 +4,11 @@ import json
 import os
 import socket
 
-import pytest
 from confluent_kafka import OFFSET_BEGINNING, Consumer, Producer, TopicPartition
 from procs import get, metrics
 
 from tests.agent.link_site import LinkCase
 from tests.broker.disks_test import Brokers
-from tests.broker.upgrading import build_release
 from tests.support import harness
 
 
@@ -102,36 +100,6 @@ class Quotas(Brokers):
         self.launch(1)
         self.await_ready(1)
         self.assertEqual(self.listed(), saved)
-
-
-@pytest.mark.full
-@pytest.mark.apart
-class Upgrade(Brokers):
-    def test_the_first_quota_waits_for_the_last_broker_of_the_release(self):
-        current, released = self.bin, self.args.old or build_release() or self.skipTest('needs the release in git, or --old')
-
-        def switch(node, programs):
-            if node in self.running:
-                self.running[node].stop()
-            self.bin = programs
-            self.launch(node)
-            self.bin = current
-
-        self.prepare(3)
-        for node in (1, 2, 3):
-            switch(node, released)
-        self.await_ready(1, 2, 3)
-        quota = ('quota', 'set', '--user', '*', '--read', '1MiB')
-        for node in (1, 2, 3):
-            refusal = self.edgelog(*quota, code=1)
-            self.assertRegex(refusal, 'older version|version 0.4')
-            self.assertFalse(any('quotas' in (self.data(each) / 'meta').read_text() for each in self.members))
-            switch(node, current)
-            self.await_ready(1, 2, 3)
-        self.edgelog(*quota)
-        harness.wait_until(lambda: 'quotas' in (self.data(3) / 'meta').read_text(), 'the feature is stored', 60)
-        switch(3, released)
-        self.assertNotEqual(self.running[3].child.wait(60), 0, 'the released version opened the data')
 
 
 class Limits(Brokers):

@@ -1,8 +1,5 @@
-"""An open cluster of the released version is secured by the steps of docs/install/from-source.md, one broker at a time, while a
-site's agent and librdkafka's producer write. Then its certificate is replaced without a restart. Every event must be there once.
-
-  ./run test tests/broker/securing.py               builds the release once, into build/released
-  ./run test tests/broker/securing.py --old DIR     takes its programs from DIR"""
+"""An open cluster is secured by the steps of docs/install/from-source.md, one broker at a time, while a site's agent and
+librdkafka's producer write. Then its certificate is replaced without a restart. Every event must be there once."""
 
 import shutil
 import ssl
@@ -15,7 +12,6 @@ from procs import get, has_librdkafka, metrics, port_answers, raise_when_stopped
 
 from tests.broker.cluster import SKIPPED, TOPIC, Reader, Writer, choose_librdkafka, make_topic
 from tests.broker.moving import finish
-from tests.broker.upgrading import RELEASE, build_release
 from tests.compat.secured import SecuredBroker, remove_flag
 from tests.e2e.fleet import SECONDS, Fleet, events, records
 from tests.support import harness
@@ -65,9 +61,6 @@ def replace_certificate(log, agent):
 
 
 def secure(log, fleet):
-    def upgrade(_, process):
-        process.command[0] = str(log.programs / 'edgelog-broker')
-
     def add_listeners(index, process):
         process.command += log.listeners(index)
 
@@ -78,7 +71,6 @@ def secure(log, fleet):
     writer, reader = Writer(open_brokers, RATE), Reader(open_brokers)
     writer.start()
     reader.start()
-    roll(log, 'upgrade', upgrade, [agent.await_flow, writer.await_writes])
     roll(log, 'add listeners', add_listeners, [agent.await_flow, writer.await_writes])
     log.await_login()
     log.add_user('gateway', 'gateway')
@@ -94,19 +86,16 @@ def secure(log, fleet):
 
 
 def main():
-    parser = harness.parser(__doc__)
-    parser.add_argument('--old', type=Path, help=f'directory of the programs of {RELEASE}')
-    args = parser.parse_args()
+    args = harness.parser(__doc__).parse_args()
     raise_when_stopped()
-    old = (args.old or build_release()) if has_librdkafka() else None
-    if old is None:
-        print(f'skipped: needs python3-confluent-kafka, and commit {RELEASE} in git or --old')
+    if not has_librdkafka():
+        print('skipped: needs python3-confluent-kafka')
         return SKIPPED
     choose_librdkafka()
     folder = Path(tempfile.mkdtemp(prefix='edgelog-securing-'))
     print(f'in {folder}', flush=True)
     log = SecuredBroker(args.bin.absolute(), folder, PORT)
-    log.cluster = Brokers(old, folder, folder / 'logs', PORT)
+    log.cluster = Brokers(log.programs, folder, folder / 'logs', PORT)
     with log.cluster, Fleet(log.programs, folder, FLEET_PORT, ['ams']) as fleet:
         secure(log, fleet)
     shutil.rmtree(folder)

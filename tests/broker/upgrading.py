@@ -1,4 +1,4 @@
-"""A cluster of the released version is upgraded one broker at a time, under librdkafka's idempotent producer and a consumer
+"""A cluster of the last release is upgraded one broker at a time, under librdkafka's idempotent producer and a consumer
 group. While versions are mixed, an old and a new broker are each killed, and each replaced by an empty one. Every acknowledged
 record must be read once and in order. Exit code 0: all held; 1: not; 77: no librdkafka, or the release is not in git.
 
@@ -26,19 +26,20 @@ from tests.support import harness
 
 ROOT = harness.ROOT
 
-RELEASE, BASE_PORT, RATE = '096dc84', 22_800, 500
+RELEASE = '81cb3e4a'  # the last release, which is the only one that tests compile
+BASE_PORT, RATE = 22_800, 500
 STOP_SECONDS = 90  # systemd's default
 
 
-def build_release(commit: str = RELEASE, names: tuple[str, ...] = ('edgelog-broker',)) -> Path | None:
-    """Returns the folder of these programs as `commit` builds them, or None if git lacks that commit."""
-    tree = ROOT / 'build' / 'released' / commit
+def build_release(*names: str) -> Path | None:
+    """Returns the folder of these programs as the last release builds them, or None if git lacks its commit."""
+    tree = ROOT / 'build' / 'released' / RELEASE
     bin_dir = tree / 'build' / 'release' / 'bin'
     tree.mkdir(parents=True, exist_ok=True)
     with tree.with_suffix('.lock').open('a') as lock:
         fcntl.flock(lock, fcntl.LOCK_EX)  # Several tests need the same release, and they may run side by side.
         if not all((bin_dir / name).exists() for name in names):
-            archive = subprocess.run(['git', '-C', ROOT, 'archive', commit], capture_output=True, check=False)
+            archive = subprocess.run(['git', '-C', ROOT, 'archive', RELEASE], capture_output=True, check=False)
             if archive.returncode:
                 return None
             subprocess.run(['tar', '-x', '-C', tree], input=archive.stdout, check=True)
@@ -92,7 +93,7 @@ def main() -> int:
     parser.add_argument('--old', type=Path, help=f'directory of the programs of {RELEASE}')
     args = parser.parse_args()
     raise_when_stopped()
-    old = (args.old or build_release()) if has_librdkafka() else None
+    old = (args.old or build_release('edgelog-broker')) if has_librdkafka() else None
     if old is None:
         say(f'skipped: needs python3-confluent-kafka, and commit {RELEASE} in git or --old')
         return SKIPPED

@@ -14,7 +14,6 @@ import pytest
 from confluent_kafka import Producer
 from procs import metrics
 
-from tests.broker.upgrading import build_release
 from tests.compat.batches import batch
 from tests.compat.raw import Connection
 from tests.e2e.logs import ApacheKafka, CloudBroker, ThreeBrokers
@@ -42,9 +41,9 @@ def rack_for(site):
 
 
 class Fleet(Installation):
-    def __init__(self, kind=CloudBroker, broker_bin=None):
+    def __init__(self, kind=CloudBroker):
         super().__init__(harness.options.bin, base=free_base_port())
-        self.log = kind(broker_bin or self.bin, self.folder / 'log', self.port, self.base + 200)
+        self.log = kind(self.bin, self.folder / 'log', self.port, self.base + 200)
         self.brokers = self.kafka['bootstrap.servers'] = self.environment['EDGELOG_BROKERS'] = self.log.brokers
         if kind is CloudBroker:
             self.log.process.command += [f'--remote-url={self.folder}/bucket', '--remote-upload-interval=1s']
@@ -463,15 +462,6 @@ def compare_on(fleet):
 def test_on_apache_kafka():
     with Fleet(ApacheKafka) as fleet:
         compare_on(fleet)
-
-
-@pytest.mark.full
-@pytest.mark.apart
-def test_on_a_broker_of_0_6():
-    released = harness.options.old or build_release('a06554df') or pytest.skip('needs 0.6 in git, or --old')
-    with Fleet(broker_bin=released) as fleet:
-        compare_on(fleet)
-        assert fleet.received('events', rack_for('s5')) == fleet.received('events', '')
 
 
 @pytest.mark.full

@@ -14,9 +14,10 @@ import tempfile
 from collections.abc import Iterable
 from pathlib import Path
 
+from tests.broker.upgrading import RELEASE
 from tests.debian import systems
 from tests.debian.packages import SERVER, await_ready, packaged, type_quick_start
-from tests.debian.released import LAST_RELEASE, programs_of_last_release
+from tests.debian.released import programs_of_last_release
 from tests.debian.systems import ROOT, System, booted, machines, until
 from tests.debian.traffic import Traffic
 from tests.deploy.history import History
@@ -24,6 +25,7 @@ from tests.support import harness
 
 SERVICES = {SERVER: ('broker', 'connect', 'console', 'enrol', 'gateway', 'streams', 'watch'), 'site-1': ('agent',)}
 SERVER_PACKAGES = './edgelog{,-broker,-connect,-gateway,-server,-streams}_*.deb'
+NEW_SETTING = 'connections = "/etc/edgelog/connections"'  # of connect.toml
 PAGE = (ROOT / 'docs/install/upgrade.md').read_text()
 
 
@@ -37,17 +39,17 @@ def follow(words: str) -> str:
 def git(*words: str) -> bytes:
     done = subprocess.run(['git', '-C', ROOT, *words], capture_output=True, check=False)
     if done.returncode:
-        harness.skip(f'git lacks the commit {LAST_RELEASE}')
+        harness.skip(f'git lacks the commit {RELEASE}')
     return done.stdout
 
 
 def package_release(programs: Path | None, out: Path) -> None:
     """With the release's own script, units and setup."""
-    archive = git('archive', LAST_RELEASE)
+    archive = git('archive', RELEASE)
     programs = programs or programs_of_last_release()
     architecture = subprocess.check_output(['dpkg', '--print-architecture'], text=True).strip()
     variables = {
-        'SOURCE_DATE_EPOCH': git('log', '-1', '--format=%ct', LAST_RELEASE).decode().strip(),
+        'SOURCE_DATE_EPOCH': git('log', '-1', '--format=%ct', RELEASE).decode().strip(),
         'DPKG_DEB_COMPRESSOR_TYPE': 'none',
     }
     with tempfile.TemporaryDirectory() as tree:
@@ -68,7 +70,7 @@ def hand_out(packages: list[Path], receivers: Iterable[System]) -> None:
 def install_release(server: System, site: System, packages: list[Path]) -> Traffic:
     hand_out(packages, (server, site))
     with tempfile.NamedTemporaryFile() as page:
-        Path(page.name).write_bytes(git('show', f'{LAST_RELEASE}:docs/install.md'))
+        Path(page.name).write_bytes(git('show', f'{RELEASE}:docs/install/install.md'))
         password = type_quick_start(server, site, page.name)
     server.type(f'sudo apt install ./edgelog-streams_*.deb; sudo edgelog setup {SERVER}')
     server.type("sudo sed -i 's/7d/30d/' /etc/edgelog/gateway.toml; sudo systemctl restart edgelog-gateway")
@@ -78,7 +80,9 @@ def install_release(server: System, site: System, packages: list[Path]) -> Traff
 
 
 def settings_of(system: System) -> set[str]:
-    return set(system.type('sudo find /etc/edgelog -type f -exec sha256sum {} +').splitlines())
+    """Each file's hash, without the list of workers that setup has written and now removes."""
+    hashed = 'echo "$0 $(sed "/^workers = .*kept up to date by/d" "$0" | sha256sum)"'
+    return set(system.type(f"sudo find /etc/edgelog -type f -exec sh -c '{hashed}' {{}} ';'").splitlines())
 
 
 class Installation:
@@ -131,10 +135,9 @@ class Installation:
             rows = map(json.loads, server.type('sudo edgelog worker list --json').splitlines())
             return {row['name'].partition('/')[0] for row in rows if row['watched']}
 
-        until("the release's logins may announce their workers", lambda: watched() == {'connect', 'streams'}, server.journal)
+        until('both workers are listed', lambda: watched() == {'connect', 'streams'}, server.journal)
         server.type('sudo systemctl start edgelog-backup')
-        line = follow('sessions = "none"')
-        server.type(f"sudo sed -i '1i {line}' /etc/edgelog/console.toml; sudo systemctl restart edgelog-console")
+        server.type(f"sudo sed -i '1i {NEW_SETTING}' /etc/edgelog/connect.toml; sudo systemctl restart edgelog-connect")
 
     def check_mysql(self) -> None:
         """That library would take my.cnf from another MySQL."""
@@ -145,15 +148,15 @@ class Installation:
         hand_out(packages, (server, site))
         site.type(follow('sudo apt install --allow-downgrades ./edgelog-agent_*.deb'))
         self.traffic.check()
-        follow('remove every setting and flag that is new in 0.9, such as `sessions`')
-        server.type('sudo sed -i /^sessions/d /etc/edgelog/console.toml')
+        follow('remove every setting and flag that is new in 0.10')
+        server.type('sudo sed -i /^connections/d /etc/edgelog/connect.toml')
         server.type(follow(f'sudo apt install --allow-downgrades {SERVER_PACKAGES}'))
         self.check(version_of(packages))
         server.type('sudo systemctl start edgelog-backup')
 
 
 def upgrade_and_roll_back(base: Path, old: list[Path], new: list[Path]) -> None:
-    assert version_of(old) != version_of(new), f'{LAST_RELEASE} is not the last release: both are {version_of(new)}'
+    assert version_of(old) != version_of(new), f'{RELEASE} is not the last release: both are {version_of(new)}'
     with booted(base, SERVER, 'site-1') as (server, site):
         installation = Installation(server, site, install_release(server, site, old))
         installation.check(version_of(old))
@@ -167,13 +170,13 @@ def upgrade_and_roll_back(base: Path, old: list[Path], new: list[Path]) -> None:
 def main() -> int:
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument('--packages', type=Path, help="the folder of today's packages (default: packages the preset release)")
-    parser.add_argument('--old', type=Path, help=f'the folder of the programs of {LAST_RELEASE} (default: builds them)')
+    parser.add_argument('--old', type=Path, help=f'the folder of the programs of {RELEASE} (default: builds them)')
     parser.add_argument('--dir', type=Path, default=ROOT / 'build/debians', help='keeps the bare systems')
     args = parser.parse_args()
     if not systems.possible():
         harness.skip('needs root, cgroup2, debootstrap and systemd-nspawn')
     folder = (args.packages or packaged('--preset', 'release')).absolute()
-    old_folder = args.dir.absolute() / LAST_RELEASE
+    old_folder = args.dir.absolute() / RELEASE
     if not machines.entered():
         package_release(args.old and args.old.absolute(), old_folder)
     old, new = sorted(old_folder.glob('*.deb')), sorted(folder.glob('*.deb'))

@@ -23,8 +23,9 @@ import textwrap
 import time
 from pathlib import Path
 
+from tests.broker.upgrading import RELEASE
 from tests.debian import systems, thermostat
-from tests.debian.released import RELEASE, built_release
+from tests.debian.released import built_release
 from tests.debian.systems import ROOT, booted, machines, until
 from tests.deploy.history import History
 from tests.support import harness
@@ -462,13 +463,14 @@ def cluster(base, packages):
 
 def install_release(system, released):
     """The files are where its `cmake --install` puts them. It needs no library that the packages do not need."""
-    for source, target in (
-        ('build/release/bin', 'bin'),
-        ('deploy', 'share/edgelog/deploy'),
-        ('deploy/systemd', 'lib/systemd/system'),
-    ):
-        shutil.copytree(released / source, system.root / 'usr/local' / target, dirs_exist_ok=True)
-    libraries = '$(for name in agent broker gateway; do dpkg-deb --field edgelog-${name}_*.deb Depends; done)'
+    local = system.root / 'usr/local'
+    shutil.copytree(released / 'deploy', local / 'share/edgelog/deploy', dirs_exist_ok=True)
+    (local / 'lib/systemd/system').mkdir(parents=True, exist_ok=True)
+    for name in ('', '-agent', '-broker', '-gateway'):
+        shutil.copy(released / f'build/release/bin/edgelog{name}', local / 'bin')
+    for name in ('agent', 'broker', 'gateway', 'mosquitto'):
+        shutil.copy(released / f'deploy/systemd/edgelog-{name}.service', local / 'lib/systemd/system')
+    libraries = '$(for package in edgelog{,-agent,-broker,-gateway}_*.deb; do dpkg-deb --field $package Depends; done)'
     system.type(
         f"IFS=$'\\n'; sudo apt satisfy --no-install-recommends mosquitto mosquitto-clients {libraries}; "
         'sudo useradd --system --home-dir /var/lib/edgelog --shell /usr/sbin/nologin edgelog; '
@@ -538,10 +540,7 @@ def upgrade(base, packages, released):
 
         events.send(untouched, 1000)
         events.send(upgraded, 1000)
-        until(
-            'the old log has events',
-            lambda: server.attempt('sudo grep -rq site-2/counter /var/lib/edgelog-broker').returncode == 0,
-        )
+        events.check(server, read)
         for site in (untouched, upgraded):
             site.link('down')
             events.send(site, 1000)

@@ -19,6 +19,8 @@ DATABASE = '/var/lib/edgelog-connect/building.db'
 QUERY = f"""\
 sql = "SELECT key, count FROM doors WHERE key = '{KEY}'"
 to = "copied"
+time = "record"
+strict = false
 from.doors = {{ count = "integer?" }}
 """
 READ_TABLE = f"""\

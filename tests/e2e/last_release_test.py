@@ -13,13 +13,13 @@ from xml.etree import ElementTree
 
 import pytest
 
+from tests.broker.upgrading import RELEASE
 from tests.compat import packages
 from tests.e2e import differences
 from tests.support import harness
 
 pytestmark = [pytest.mark.full, pytest.mark.apart]
 
-RELEASE = '6a86c13b'
 DIFFERENCES = differences.parse((harness.ROOT / 'tests/released/differences.toml').read_text())
 SUITES = {
     'agent': 'announcements command_line commands event_model import literal_announcements posting subscribe_command',

@@ -23,7 +23,7 @@ CHANGE = 'input site: mapping = "shelly" {} other keys.*write mapping = "shelly-
 class RetiredNames(UpgradeWorld):
     def setUp(self):
         super().setUp()
-        released = self.args.old or build_release('81cb3e4a', ('edgelog-agent',)) or self.skipTest('needs 0.9 in git, or --old')
+        released = self.args.old or build_release('edgelog-agent') or self.skipTest('needs 0.9 in git, or --old')
         self.old = shutil.copy(released / 'edgelog-agent', self.folder / 'agent-0.9')
         self.in_file, self.in_bundle = self.old_site('file', 'shelly'), self.old_site('bundle', 'shelly-2')
         self.write_fleet([self.in_bundle], BUNDLE.format('shelly'))

@@ -17,7 +17,7 @@ from tests.enrol.enrolled_server import EnrolledServer
 from tests.support.alerting import Webhook
 from tests.support.thermostat import command_table
 
-# An agent's name differs from its building's, since 0.5 chose viewers by the first, and later versions know both.
+# An agent's name differs from its building's, so that no check takes one for the other.
 BUILDINGS = {'box-1': 'north', 'box-2': 'south', 'spare-3': 'east', 'box-4': 'west'}
 REGIONS = {'box-1': 'coast', 'box-2': 'hills', 'spare-3': 'coast'}
 QUIET_TOPICS = ('alarms', 'climate')
@@ -86,13 +86,12 @@ server = "127.0.0.1:{self.server_port}"
 
 class Estate(Installation):
     names = tuple(REGIONS)
-    has_commands = False
 
     def __init__(self, bin_dir: Path, folder: Path) -> None:
-        super().__init__(bin_dir, folder, history=True)
+        super().__init__(bin_dir, folder)
         folder.chmod(0o755)  # Enrolment and Mosquitto run as other users.
         self.roles |= {
-            'gateway': ('--role', 'gateway', '--topics', ','.join((TOPIC, *QUIET_TOPICS))),
+            'gateway': ('--role', 'gateway', '--topics', ','.join((TOPIC, *QUIET_TOPICS, 'setpoints'))),
             'console': logins.ROLES['console'],
             'watch': logins.ROLES['watch'],
         }
@@ -128,10 +127,9 @@ class Estate(Installation):
                     BASE_PORT + 860 + index,
                     logs,
                     flags=[*self.security.client_flags('watch'), '--config', alerts],
+                    links=False,
                 )
             )
-            watch = self.watchers[-1].process.command
-            del watch[(at := watch.index('--console-url')) : at + 2]  # 0.4 has no such flag.
             for service in (self.consoles[-1], self.watchers[-1]):
                 self.callback(service.stop)
                 service.start(TIMEOUT)
@@ -142,8 +140,8 @@ class Estate(Installation):
     def start_gateways(self) -> None:
         for topic in QUIET_TOPICS:
             self.edgelog('topic', 'create', topic)
-        if self.has_commands:  # An agent is not ready before the topic of its commands exists.
-            self.edgelog('topic', 'create', 'setpoints', '--commands', '12h')
+        # An agent is not ready before the topic of its commands exists.
+        self.edgelog('topic', 'create', 'setpoints', '--commands', '12h')
         for index in range(3):
             server = EnrolledServer(
                 self.bin,
@@ -166,7 +164,7 @@ class Estate(Installation):
         return self.servers[0].run('invite', name, '--site', BUILDINGS.get(name, name), '--code-only')
 
     def make_site(self, k: int, name: str) -> EnrolledSite:
-        site = EnrolledSite(self.bin, self.folder, k, name, command_table(expires='12h') if self.has_commands else '')
+        site = EnrolledSite(self.bin, self.folder, k, name, command_table(expires='12h'))
         site.enrol(self.invite(name))
         return site
 
@@ -174,7 +172,7 @@ class Estate(Installation):
         return BUILDINGS[site.agent_id]
 
     def use_logins(self) -> None:
-        """What `edgelog setup` does once all brokers know the audit trail."""
+        """As `edgelog setup` does."""
         self.edgelog('audit', '--enable')
         for console in self.consoles:
             console.stop()

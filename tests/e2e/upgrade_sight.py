@@ -55,7 +55,7 @@ class Audience:
         return sight | {(place, row['key'].partition('/')[0]) for place, each in rows.items() for row in each}
 
     def reach(self, console: str, starts_ms: dict[str, int]) -> Sight:
-        """Tries each topic from its start, and every building, also by the routes that 0.6 lacks."""
+        """Tries each topic from its start, and every building."""
         found = {
             (topic, (row['key'] or '').partition('/')[0])
             for topic, from_ms in starts_ms.items()
@@ -75,12 +75,6 @@ def events_of_topic(topic: str) -> str:
 EVERYWHERE = ('north', 'south', 'east')
 TOKENS = (Audience(EVENTS_TOKEN, EVERYWHERE, QUIET_TOPICS), Audience(STATE_TOKEN, EVERYWHERE, (), lists=('agents', 'alarms')))
 VIEWERS = (
-    Audience('by-agent', ('south',), QUIET_TOPICS, 'box-2'),
-    Audience('by-pattern', ('north', 'south'), ('alarms',), 'box-*'),
-    Audience('by-label', ('north', 'east'), ('climate',), 'region=coast'),
-    Audience('by-building', (), QUIET_TOPICS, 'north'),
-)  # In 0.5 that word chose no building, and it must not begin to.
-VIEWERS_OF_06 = (
     Audience('by-building', ('south',), QUIET_TOPICS, 'south'),
     Audience('by-pattern', ('north',), ('alarms',), 'no*'),
     Audience('by-label', ('north', 'east'), ('climate',), 'region=coast'),

@@ -1,12 +1,11 @@
-"""Upgrades a whole installation of 0.3 to 0.8 under traffic, one program at a time, as docs/install/upgrade.md says.
+"""Upgrades a whole installation of the last release under traffic, one program at a time, as docs/install/upgrade.md says.
 
-Every event must arrive once: in the topic, in the results of two queries and in the sinks' tables, and from 0.4 also in the
-lake and in the tier. One site is offline throughout, and is upgraded with its backlog. From 0.4 the sites are enrolled, open
-alarms must stay open, and each viewer and token must see the same buildings and topics as before. From 0.6 each
-command must reach its device once.
+Every event must arrive once: in the topic, in the results of two queries, in the sinks' tables, in the lake and in the tier.
+One site is offline throughout, and is upgraded with its backlog. Open alarms must stay open, each viewer and token must see
+the same buildings and topics as before, and each command must reach its device once.
 
-  ./run test tests/e2e/upgrade_test.py -k From05               builds the release once, into build/released
-  ./run test tests/e2e/upgrade_test.py -k From03 --old DIR     takes its programs from DIR
+  ./run test tests/e2e/upgrade_test.py               builds the release once, into build/released
+  ./run test tests/e2e/upgrade_test.py --old DIR     takes its programs from DIR
 """
 
 import collections
@@ -22,27 +21,26 @@ from pathlib import Path
 
 import pytest
 from procs import Process, metrics, ready, say, wait_until, write_text
-from sites import Site
 
 from tests.broker.tiered_test import remote_flags, tier_metric
-from tests.broker.upgrading import build_release, stop_for_upgrade
+from tests.broker.upgrading import RELEASE, build_release, stop_for_upgrade
 from tests.e2e.upgrade_estate import QUIET_TOPICS, EnrolledSite, Estate
-from tests.e2e.upgrade_sight import EVERYWHERE, OF_ALL_TOPICS, PASSWORD, TOKENS, VIEWERS, VIEWERS_OF_06, Audience, Sight
-from tests.e2e.upgrade_world import QUERIES, TIMEOUT, TOPIC, WINDOW_MS, Installation, post
+from tests.e2e.upgrade_sight import EVERYWHERE, OF_ALL_TOPICS, PASSWORD, TOKENS, VIEWERS, Audience, Sight
+from tests.e2e.upgrade_world import QUERIES, TIMEOUT, TOPIC, WINDOW_MS, post
 from tests.support import buckets, harness, lake_readers
 from tests.support.thermostat import Thermostats
 
-pytestmark = [pytest.mark.full, pytest.mark.apart]
+pytestmark = pytest.mark.full
 
-PROGRAMS = ('edgelog', 'edgelog-agent', 'edgelog-broker', 'edgelog-connect', 'edgelog-gateway', 'edgelog-streams')
-PAGES = ''.join(page.read_text() for page in (harness.ROOT / 'docs/install/upgrade.md', *harness.ROOT.glob('docs/releases/*.md')))
+PROGRAMS = tuple(f'edgelog{name}' for name in ('', '-agent', '-broker', '-connect', '-enrol', '-gateway', '-streams'))
+PAGE = (harness.ROOT / 'docs/install/upgrade.md').read_text()
 SMOKE = [(building, 'Smoke') for building in EVERYWHERE]
 Event = tuple[str, int]  # a device's key and the event's number
 
 
 def follow(instruction: str) -> str:
     """Announces a step in the words of the page, so that a change of the page fails the test until the step follows it."""
-    assert instruction in PAGES, f'docs/install/upgrade.md and docs/releases no longer say: {instruction}'
+    assert instruction in PAGE, f'docs/install/upgrade.md no longer says: {instruction}'
     say(f'{time.strftime("%T")} {instruction}')
     return instruction
 
@@ -80,12 +78,15 @@ def events_of(rows: Iterable[dict]) -> list[Event]:
     return [(row['key'], int(row['number'])) for row in rows]
 
 
+@pytest.mark.needs('garage', 'lake_readers')
 class Upgrade(harness.TestCase):
-    commit: str
+    """The steps of the upgrade, and the checks of the events."""
 
-    def old_programs(self, *more: str) -> Path:
-        old = self.args.old or build_release(self.commit, (*PROGRAMS, *more))
-        return (old or harness.skip(f'needs {self.commit} in git, or --old')).absolute()
+    def setUp(self) -> None:
+        super().setUp()
+        lake_readers.require()
+        old = self.args.old or build_release(*PROGRAMS) or harness.skip(f'needs {RELEASE} in git, or --old')
+        self.world = self.enterContext(Estate(old.absolute(), self.folder))
 
     def run_upgrade(self) -> None:
         self.perform('start the release', self.world.start)
@@ -113,7 +114,7 @@ class Upgrade(harness.TestCase):
                 shutil.copy(log, kept / '-'.join(log.relative_to(self.folder).parts).removeprefix('logs-'))
         return kept
 
-    def interrupt(self, site: Site) -> None:
+    def interrupt(self, site: EnrolledSite) -> None:
         """Keeps the site offline until windows have closed without it, so that its return corrects them."""
         site.link.cut()
         for _ in range(2):
@@ -128,23 +129,16 @@ class Upgrade(harness.TestCase):
         self.world.sites[-1].link.cut()
 
     def prepare(self) -> None:
-        follow('edgelog-streams --queries /etc/edgelog/queries --check-config')
-        done = self.call(
-            'edgelog-streams',
-            '--queries',
-            self.folder / 'queries',
-            '--check-config',
-            '--brokers',
-            self.world.brokers.bootstrap,
-            *self.world.security.client_flags('streams'),
-        )
-        self.assertEqual(done.returncode, 0, done.stderr)
+        follow('Run `sudo edgelog backup FILE`')
+        self.backup = self.folder / 'before.backup', '--root', self.folder / 'no-settings'
+        self.backup[-1].mkdir()
+        self.world.edgelog('backup', *self.backup)
 
     def upgrade(self, process: Process) -> None:
         stop_for_upgrade(process, self.bin)
         process.start()
 
-    def upgrade_servers(self, offline: Site) -> None:
+    def upgrade_servers(self, offline: EnrolledSite) -> None:
         follow('Upgrade the servers one at a time')
         world = self.world
         world.command = self.bin / 'edgelog'
@@ -156,24 +150,40 @@ class Upgrade(harness.TestCase):
             follow("when the upgraded broker's `/readyz` returns 200")
             self.perform(f'wait for server {index + 1}', world.brokers.await_ready, index, TIMEOUT)
 
-    def upgrade_service(self, process: Process, offline: Site) -> None:
+    def upgrade_service(self, process: Process, offline: EnrolledSite) -> None:
         self.upgrade(process)
         self.check_step(offline)
 
-    def check_step(self, offline: Site | None) -> None:
+    def check_step(self, offline: EnrolledSite | None) -> None:
         self.world.await_flow(without=offline)
 
     def finish_servers(self) -> None:
-        """What the page asks for between the servers and the sites."""
+        """The changelog's steps. The queries have run without these lines, and must have kept their rules until now."""
+        world = self.world
+        for user in world.roles:
+            world.add_user(user)
+        for file in self.folder.glob('queries/*.toml'):
+            file.write_text(file.read_text() + 'time = "record"\nstrict = false\n')
+        for worker in world.streams:
+            self.assertEqual(worker.stop(TIMEOUT), 0)
+            worker.start()
+            self.check_step(world.sites[-1])
+        expected = {f'{kind}/server-{number}': True for kind in ('connect', 'streams') for number in (1, 2, 3)}
+        harness.until(lambda: self.announced() == expected, lambda: f'{expected}, not {self.announced()}', TIMEOUT, 1)
 
-    def upgrade_sites(self, offline: Site) -> None:
+    def announced(self) -> dict[str, bool]:
+        """Whether each worker raises alerts."""
+        rows = map(json.loads, self.world.answer('worker', 'list', '--json').splitlines())
+        return {row['name']: row['watched'] for row in rows}
+
+    def upgrade_sites(self, offline: EnrolledSite) -> None:
         follow('Upgrade the sites')
         for site in self.world.sites:
             self.perform(f'upgrade {site.agent_id}', self.upgrade_site, site, offline)
         offline.link.restore()
         self.perform(f'take the backlog of {offline.agent_id}', self.check_step, None)
 
-    def upgrade_site(self, site: Site, offline: Site) -> None:
+    def upgrade_site(self, site: EnrolledSite, offline: EnrolledSite) -> None:
         self.upgrade(site.agent)
         for device in self.world.devices:
             if device.site is site:  # The new agent must know a repeat of what the old one stored.
@@ -183,27 +193,8 @@ class Upgrade(harness.TestCase):
     def finish(self) -> None:
         self.perform('wait for health', self.await_health)
         self.perform('count the events', self.check_events)
-        if self.world.history:
-            self.perform('read the lake', self.check_lake)
-            self.perform('restore the tier', self.check_tier)
-
-    def keep_appending_results(self) -> None:
-        follow('Before the upgrade, give such a sink `rows = "all"`')
-        self.world.appending.add('counts')
-        self.world.write_connect_config()
-
-    def replace_table_of_results(self) -> None:
-        world = self.world
-        follow('give the sink a new name and a new table')
-        world.sinks['current_counts'] = world.sinks.pop('counts')
-        world.write_connect_config()
-        for worker in world.connects:
-            self.assertEqual(worker.stop(TIMEOUT), 0)
-            worker.start()
-        self.interrupt(world.sites[0])
-        follow("When `edgelog group list` shows the old sink's group as empty")
-        harness.until(lambda: 'connect-counts' in self.empty_groups(), 'the last member leaves or times out', TIMEOUT, 2)
-        world.edgelog(*follow('edgelog group delete connect-NAME').replace('NAME', 'counts').split()[1:], '--yes')
+        self.perform('read the lake', self.check_lake)
+        self.perform('restore the tier', self.check_tier)
 
     def await_health(self) -> None:
         follow('Run `sudo edgelog status`')
@@ -249,9 +240,8 @@ class Upgrade(harness.TestCase):
             results[result['key'], result['window_start_ms']].append((result['events'], result['total']))
         self.assert_once('the results of counts', ((*window, *each[-1]) for window, each in results.items()), expected)
         self.assertEqual({window: each for window, each in results.items() if len(set(each)) < len(each)}, {}, 'written twice')
-        table = next(name for name, topic in self.world.sinks.items() if topic == 'counts')
-        rows = self.world.database.sql(f'SELECT key, window_start_ms::bigint, events::bigint, total::bigint FROM {table}')
-        self.assert_once(f'the table {table}', ((key, *map(int, values)) for key, *values in rows), expected)
+        rows = self.world.database.sql('SELECT key, window_start_ms::bigint, events::bigint, total::bigint FROM counts')
+        self.assert_once('the table counts', ((key, *map(int, values)) for key, *values in rows), expected)
 
     def check_lake(self) -> None:
         table = lake_readers.Folder(self.world.lake / 'topics' / TOPIC)
@@ -298,16 +288,11 @@ class Upgrade(harness.TestCase):
         self.assert_once('the tier', events_of(records(address, TOPIC)), world.sent())
 
 
-@pytest.mark.needs('garage', 'lake_readers')
 class EstateUpgrade(Upgrade):
-    """A release with enrolment, a lake, a tier, the console and `edgelog watch`."""
-
-    audiences: tuple[Audience, ...] = TOKENS
+    """Adds the checks of alarms, viewers, enrolment and the backup."""
 
     def setUp(self) -> None:
         super().setUp()
-        lake_readers.require()
-        self.world = self.enterContext(Estate(self.old_programs('edgelog-enrol'), self.folder))
         self.alarms: dict[tuple[str, str], str] = {}  # those that are known to be open
         self.reported: list[tuple[str, str]] = []  # the topic and the key of each event in the quiet topics
 
@@ -342,13 +327,13 @@ class EstateUpgrade(Upgrade):
 
         harness.until(sees_all, lambda: f'{audience.name} sees {required} at {console}, not only {answers[-1]}', TIMEOUT, 1)
 
-    def check_step(self, offline: Site | None) -> None:
+    def check_step(self, offline: EnrolledSite | None) -> None:
         super().check_step(offline)
         if self.alarms:
             self.assertLessEqual(self.alarms.items(), self.world.open_alarms().items())
 
     def check_console(self, index: int) -> None:
-        for audience in self.audiences:
+        for audience in (*TOKENS, *VIEWERS):
             self.check_sight(audience, self.world.consoles[index].url)
 
     def upgrade(self, process: Process) -> None:
@@ -359,10 +344,29 @@ class EstateUpgrade(Upgrade):
             elif process is watch.process:
                 self.check_console((index + 1) % 3)  # Twice that is an old console beside a new watcher.
 
+    def add_viewer(self, viewer: Audience) -> None:
+        self.world.edgelog(
+            'user',
+            'add',
+            viewer.name,
+            '--role',
+            'viewer',
+            '--sites',
+            viewer.sites,
+            '--topics',
+            ','.join(viewer.topics),
+            '--password-file',
+            write_text(self.folder / 'viewer.password', PASSWORD),
+        )
+
     def furnish(self) -> None:
+        self.world.use_logins()
+        for viewer in VIEWERS:
+            self.add_viewer(viewer)
         for site in self.world.sites:
             self.report(site, 'climate', 'hall', temperature_c=21.5)
             self.report(site, 'alarms', 'kitchen', smoke=True)
+        self.await_alarms(*SMOKE)
 
     def make_history(self) -> None:
         world = self.world
@@ -379,6 +383,7 @@ class EstateUpgrade(Upgrade):
         self.report(offline, 'alarms', 'cellar', water_leak=True)
 
     def finish_servers(self) -> None:
+        super().finish_servers()
         self.await_alarms(*SMOKE)
         for server in self.world.servers:
             server.program = self.bin / 'edgelog-enrol'
@@ -392,6 +397,13 @@ class EstateUpgrade(Upgrade):
         super().finish()
         self.perform('enrol with an old code', self.check_enrolment)
         self.perform('count the quiet topics', self.check_quiet_topics)
+        self.perform('restore a topic from the backup of the release', self.check_backup)
+
+    def check_backup(self) -> None:
+        """The leak was still at the offline site."""
+        self.world.edgelog('restore', *self.backup, '--topic', 'alarms', '--as', 'earlier')
+        found = [(record['key'], record['smoke']) for record in self.read('earlier')]
+        self.assert_once('the backup', found, [(f'{building}/kitchen', True) for building in EVERYWHERE])
 
     def check_quiet_topics(self) -> None:
         found = [(topic, record['key']) for topic in QUIET_TOPICS for record in self.read(topic)]
@@ -435,41 +447,11 @@ class EstateUpgrade(Upgrade):
             harness.until(lambda index=index: world.enrolled(index) == states, lambda index=index: world.enrolled(index), TIMEOUT)
 
 
-class ViewersUpgrade(EstateUpgrade):
-    """A release with logins and alarms."""
-
-    def add_viewer(self, viewer: Audience) -> None:
-        self.world.edgelog(
-            'user',
-            'add',
-            viewer.name,
-            '--role',
-            'viewer',
-            '--sites',
-            viewer.sites,
-            '--topics',
-            ','.join(viewer.topics),
-            '--password-file',
-            write_text(self.folder / 'viewer.password', PASSWORD),
-        )
-
-    def furnish(self) -> None:
-        self.world.use_logins()
-        for viewer in (each for each in self.audiences if each.sites):
-            self.add_viewer(viewer)
-        super().furnish()
-        self.await_alarms(*SMOKE)
-
-
-class From06(ViewersUpgrade):
+class FromLastRelease(EstateUpgrade):
     """Each site gets a command before each program is replaced. Those of the offline site wait through the whole upgrade."""
-
-    commit, audiences = 'a06554df', (*TOKENS, *VIEWERS_OF_06)
 
     def setUp(self) -> None:
         super().setUp()
-        self.world.has_commands = True
-        self.world.roles['gateway'] = ('--role', 'gateway', '--topics', ','.join((TOPIC, *QUIET_TOPICS, 'setpoints')))
         self.commanded: list[str] = []  # the keys
         self.thermostats: dict[str, Thermostats] = {}  # by building
 
@@ -482,7 +464,7 @@ class From06(ViewersUpgrade):
     def obeyed(self) -> list[str]:
         return [f'{building}/{device}' for building, each in self.thermostats.items() for device, *_ in each.commands]
 
-    def await_commands(self, offline: Site | None) -> None:
+    def await_commands(self, offline: EnrolledSite | None) -> None:
         wanted = {key for key in self.commanded if not (offline and key.startswith(f'{self.world.building(offline)}/'))}
         harness.until(lambda: wanted <= set(self.obeyed()), lambda: f'{wanted - set(self.obeyed())} arrive', TIMEOUT)
 
@@ -503,9 +485,7 @@ class From06(ViewersUpgrade):
 
         def ask_all() -> dict[str, Sight]:
             try:
-                return {
-                    viewer.name: viewer.reach(self.world.consoles[0].url, starts_ms) for viewer in (*VIEWERS_OF_06, OF_ALL_TOPICS)
-                }
+                return {viewer.name: viewer.reach(self.world.consoles[0].url, starts_ms) for viewer in (*VIEWERS, OF_ALL_TOPICS)}
             except OSError as error:
                 errors.append(error)
                 return {}
@@ -531,7 +511,7 @@ class From06(ViewersUpgrade):
         self.command_all()
         super().upgrade(process)
 
-    def check_step(self, offline: Site | None) -> None:
+    def check_step(self, offline: EnrolledSite | None) -> None:
         super().check_step(offline)
         self.await_commands(offline)
 
@@ -541,135 +521,4 @@ class From06(ViewersUpgrade):
         self.perform('count the commands', self.check_commands)
 
     def test_events_alarms_commands_and_viewers_are_kept(self) -> None:
-        self.run_upgrade()
-
-
-class From08(From06):
-    """Its workers do not announce themselves, and their logins lack the right to."""
-
-    commit = '6a86c13b'
-
-    def prepare(self) -> None:
-        super().prepare()
-        follow('Run `sudo edgelog backup FILE`')
-        self.backup = self.folder / 'before.backup', '--root', self.folder / 'no-settings'
-        self.backup[-1].mkdir()
-        self.world.edgelog('backup', *self.backup)
-
-    def finish_servers(self) -> None:
-        world = self.world
-        follow('Repeat their `edgelog user add`, so that they may write `edgelog.workers`')
-        follow('Add `--announce NAME`, with a name that no other machine uses')
-        expected = {}
-        for kind, workers in (('connect', world.connects), ('streams', world.streams)):
-            world.add_user(kind)
-            for number, worker in enumerate(workers, 1):
-                self.assertEqual(worker.stop(TIMEOUT), 0)
-                worker.command += ['--announce', f'server-{number}']
-                worker.start()
-                self.check_step(world.sites[-1])
-                expected[f'{kind}/server-{number}'] = True
-        harness.until(lambda: self.announced() == expected, lambda: f'{expected}, not {self.announced()}', TIMEOUT, 1)
-        super().finish_servers()
-
-    def announced(self) -> dict[str, bool]:
-        """Whether each worker raises alerts."""
-        rows = map(json.loads, self.world.answer('worker', 'list', '--json').splitlines())
-        return {row['name']: row['watched'] for row in rows}
-
-    def finish(self) -> None:
-        super().finish()
-        self.perform('restore a topic from the backup of the release', self.check_backup)
-
-    def check_backup(self) -> None:
-        """The leak was still at the offline site."""
-        self.world.edgelog('restore', *self.backup, '--topic', 'alarms', '--as', 'earlier')
-        found = [(record['key'], record['smoke']) for record in self.read('earlier')]
-        self.assert_once('the backup', found, [(f'{building}/kitchen', True) for building in EVERYWHERE])
-
-
-class From07(From06):
-    commit = '77fea16d'
-
-
-class From05(ViewersUpgrade):
-    commit, audiences = '333ea10b', (*TOKENS, *VIEWERS)
-
-    def finish_servers(self) -> None:
-        follow('Check `edgelog site list`')
-        pairs = [(self.world.building(site), site.agent_id) for site in self.world.sites]
-        harness.until(
-            lambda: all(
-                re.search(rf'^{building}\s.*\s{agent}\s', self.world.answer('site', 'list'), re.M) for building, agent in pairs
-            ),
-            lambda: self.world.answer('site', 'list'),
-            TIMEOUT,
-            1,
-        )
-        follow('Run `edgelog audit --enable` once all servers are upgraded')
-        self.world.edgelog('audit', '--enable')
-        super().finish_servers()
-
-    def test_events_alarms_and_viewers_are_kept(self) -> None:
-        self.run_upgrade()
-
-
-class From04(EstateUpgrade):
-    """Its console has only tokens, and its watcher knows no alarms: the new one must raise those that are still on."""
-
-    commit = '203ac82d'
-
-    def finish_servers(self) -> None:
-        follow('starts the [audit trail](../operate/audit.md) and adds `logins = true` to `console.toml`')
-        self.world.use_logins()
-        follow('give it the role again with the upgraded `edgelog user add`')
-        self.world.add_user('connect')
-        follow('beginning with those that are still on')
-        super().finish_servers()
-
-    def upgrade_servers(self, offline: Site) -> None:
-        self.keep_appending_results()
-        super().upgrade_servers(offline)
-
-    def finish(self) -> None:
-        self.perform('replace the table of results', self.replace_table_of_results)
-        super().finish()
-
-    def test_events_alarms_and_tokens_are_kept(self) -> None:
-        self.run_upgrade()
-
-
-class From03(Upgrade):
-    """Its sites have passwords at one Mosquitto, as in an installation that was set up by hand."""
-
-    commit = '79aa7bc'
-
-    def setUp(self) -> None:
-        super().setUp()
-        self.world = self.enterContext(Installation(self.old_programs(), self.folder, history=False))
-
-    def prepare(self) -> None:
-        self.world.edgelog(*follow('sudo edgelog topic set doors segment.ms=604800000 segment.bytes=1073741824').split()[2:])
-        super().prepare()
-        follow('Look for `*` and `ANONYMOUS` in `edgelog user list`')
-        self.assertFalse({'*', 'ANONYMOUS'} & set(self.world.edgelog('user', 'list', '--names').split()))
-        self.world.stack.mosquitto.stop()
-        self.world.stack.mosquitto.start()
-
-    def finish_servers(self) -> None:
-        follow('Repeat `edgelog user add` for a gateway that is limited by `--topics`')
-        self.world.add_user('gateway')
-        self.world.edgelog(*follow('edgelog topic expire').split()[1:], '--yes')
-        follow('Without setup, run `edgelog audit --enable`')
-        self.world.edgelog('audit', '--enable')
-
-    def upgrade_servers(self, offline: Site) -> None:
-        self.keep_appending_results()
-        super().upgrade_servers(offline)
-
-    def finish(self) -> None:
-        self.perform('replace the table of results', self.replace_table_of_results)
-        super().finish()
-
-    def test_every_event_arrives_once(self) -> None:
         self.run_upgrade()

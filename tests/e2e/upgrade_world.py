@@ -1,7 +1,7 @@
 """The installation that upgrade_test.py upgrades: three secured servers, three sites and their devices.
 
-Each server runs a broker, a gateway, edgelog-streams and edgelog-connect. The servers share one Mosquitto, one PostgreSQL
-and, with `history`, one bucket for the tier and one folder for the lake. Each user has only the rights of its role.
+Each server runs a broker, a gateway, edgelog-streams and edgelog-connect. The servers share one PostgreSQL, one bucket for
+the tier and one folder for the lake. Each user has only the rights of its role. upgrade_estate.py adds gateways and sites.
 """
 
 import contextlib
@@ -16,7 +16,7 @@ from pathlib import Path
 
 import logins
 from brokers import Brokers
-from procs import DIRECT, Process, Stack, Trouble, get, ready, wait_until, write_text
+from procs import DIRECT, Process, Trouble, get, ready, wait_until, write_text
 from security import Security
 from sites import Site
 
@@ -33,6 +33,7 @@ QUERIES = {
     'counts': 'sql = "SELECT key, count(*) AS events, sum(number) AS total FROM doors GROUP BY key"\n'
     'window = "2s"\nwait = "1s"\n',
 }
+TABLES = (TOPIC, *QUERIES)  # Each has a topic and a sink of its name.
 WINDOW_MS = 2000
 
 
@@ -101,19 +102,16 @@ def http_input(k: int) -> str:
 class Installation(contextlib.ExitStack):
     """`command` is the `edgelog` of the first server, on which the operator works."""
 
-    names = ('site-1', 'site-2', 'site-3')  # of the agents
+    names: tuple[str, ...]  # of the agents
 
-    def __init__(self, bin_dir: Path, folder: Path, *, history: bool) -> None:
+    def __init__(self, bin_dir: Path, folder: Path) -> None:
         super().__init__()
-        self.bin, self.folder, self.history = bin_dir, folder, history
+        self.bin, self.folder = bin_dir, folder
         self.command, self.lake = bin_dir / 'edgelog', folder / 'lake'
         self.security = Security(bin_dir, folder / 'security')
-        self.sinks = {name: name for name in (TOPIC, *QUERIES)}  # the topic of each sink, whose table has the sink's name
-        self.appending: set[str] = set()  # the sinks with rows = "all"
         self.roles = {
-            'gateway': ('--role', 'gateway', '--topics', TOPIC),
             'streams': ('--role', 'streams', '--topics', TOPIC, '--outputs', ','.join(QUERIES)),
-            'connect': ('--role', 'sink,lake' if history else 'sink', '--topics', ','.join(self.sinks)),
+            'connect': ('--role', 'sink,lake', '--topics', ','.join(TABLES)),
         }
         self.streams: list[Process] = []
         self.connects: list[Process] = []
@@ -149,10 +147,8 @@ class Installation(contextlib.ExitStack):
             device.start()
 
     def start_log(self) -> None:
-        remote = ()
-        if self.history:
-            self.store = self.enter_context(buckets.Garage(self.folder))
-            remote = (*remote_flags(self.store.settings('log')), '--remote-upload-interval=2s')
+        self.store = self.enter_context(buckets.Garage(self.folder))
+        remote = (*remote_flags(self.store.settings('log')), '--remote-upload-interval=2s')
         self.brokers = Brokers(self.bin, self.folder, self.folder / 'logs', BASE_PORT, arguments=remote, security=self.security)
         self.callback(self.brokers.stop)
         self.brokers.start(TIMEOUT)
@@ -160,35 +156,23 @@ class Installation(contextlib.ExitStack):
             self.add_user(user)
             self.security.config(user).write_text(logins.kafka_table(self.security.ca, user, self.security.password(user)))
         self.edgelog('topic', 'create', TOPIC, '--partitions', 3)
-        if self.history:
-            self.edgelog('topic', 'set', TOPIC, *TIERED, 'local.retention.ms=5000', '--yes')
+        self.edgelog('topic', 'set', TOPIC, *TIERED, 'local.retention.ms=5000', '--yes')
 
     def start_gateways(self) -> None:
-        self.stack = self.enter_context(
-            Stack(
-                self.bin,
-                self.folder,
-                BASE_PORT,
-                self.names,
-                brokers=self.brokers.bootstrap,
-                gateways=3,
-                gateway_args=self.security.client_flags('gateway'),
-            )
-        )
-        self.stack.start(TIMEOUT)
+        raise NotImplementedError
 
     def make_site(self, k: int, name: str) -> Site:
-        return Site(self.stack, k, name, 'plain-json', name, http_input(k))
+        raise NotImplementedError
 
     def building(self, site: Site) -> str:
-        return site.agent_id
+        raise NotImplementedError
 
     def gateway_side(self, index: int) -> list[Process]:
         """That server's programs beside its broker and workers."""
-        return [self.stack.gateways[index]]
+        raise NotImplementedError
 
     def gateway_admins(self) -> list[str]:
-        return self.stack.admins()
+        raise NotImplementedError
 
     def services(self, index: int) -> list[Process]:
         return [self.brokers.processes[index], self.connects[index], *self.gateway_side(index), self.streams[index]]
@@ -205,6 +189,8 @@ class Installation(contextlib.ExitStack):
                 self.brokers.bootstrap,
                 '--admin',
                 self.admins[name],
+                '--announce',
+                f'server-{index + 1}',
                 *self.security.client_flags(kind),
             ],
             self.folder / f'logs/{name}.log',
@@ -214,12 +200,9 @@ class Installation(contextlib.ExitStack):
 
     def write_connect_config(self) -> Path:
         text = ''.join(
-            f'[sink.{name}]\ntopics = ["{topic}"]\ntable = "{name}"\ndatabase = "{self.database.url}"\n'
-            + 'rows = "all"\n' * (name in self.appending)
-            for name, topic in self.sinks.items()
+            f'[sink.{name}]\ntopics = ["{name}"]\ntable = "{name}"\ndatabase = "{self.database.url}"\n' for name in TABLES
         )
-        if self.history:
-            text += f'[lake.buildings]\ntopics = ["{TOPIC}"]\nurl = "{self.lake}"\ncommit_every = "2s"\n'
+        text += f'[lake.buildings]\ntopics = ["{TOPIC}"]\nurl = "{self.lake}"\ncommit_every = "2s"\n'
         return write_text(self.folder / 'connect.toml', text)
 
     @property
@@ -271,13 +254,12 @@ class Installation(contextlib.ExitStack):
 
     def arrived(self) -> dict[str, dict[str, int]]:
         """How many events of each device each table accounts for. A correction only ever raises the count of a window."""
-        windows = next(name for name, topic in self.sinks.items() if topic == 'counts')
-        counted = f'SELECT key, max(events) AS events FROM {windows} GROUP BY key, window_start_ms'
+        counted = 'SELECT key, max(events) AS events FROM counts GROUP BY key, window_start_ms'
         selects = [
             *(f"SELECT '{table}', key, count(*) FROM {table} GROUP BY key" for table in (TOPIC, 'copies')),
             f"SELECT 'counts', key, sum(events)::bigint FROM ({counted}) AS windows GROUP BY key",
         ]
-        found: dict[str, dict[str, int]] = {name: {} for name in (TOPIC, *QUERIES)}
+        found: dict[str, dict[str, int]] = {name: {} for name in TABLES}
         with contextlib.suppress(Trouble):  # a sink creates its table with the first record
             for table, key, count in self.database.sql(' UNION ALL '.join(selects)):
                 found[table][key] = int(count)
@@ -293,14 +275,13 @@ class Installation(contextlib.ExitStack):
             return all(table.get(key, 0) >= count for table in self.arrived().values() for key, count in wanted.items())
 
         harness.until(has_arrived, lambda: f'{wanted} arrive; the tables have {self.arrived()}; {self.unready()}', TIMEOUT, 1)
-        if self.history:
-            rows = sum(self.arrived()[TOPIC].values())
-            harness.until(
-                lambda: self.rows_in_lake() >= rows,
-                lambda: f'{rows} rows in the lake; it has {self.rows_in_lake()}; {self.unready()}',
-                TIMEOUT,
-                1,
-            )
+        rows = sum(self.arrived()[TOPIC].values())
+        harness.until(
+            lambda: self.rows_in_lake() >= rows,
+            lambda: f'{rows} rows in the lake; it has {self.rows_in_lake()}; {self.unready()}',
+            TIMEOUT,
+            1,
+        )
 
     def stop_devices(self) -> None:
         for device in self.devices:

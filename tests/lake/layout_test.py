@@ -1,10 +1,9 @@
-"""A question reads only the row groups that it needs, and every reader opens both released and clustered files."""
+"""A question reads only the row groups that it needs, and every reader opens files before and after they are clustered."""
 
 import json
 
 import pytest
 
-from tests.broker.upgrading import build_release
 from tests.compat.raw import Connection
 from tests.lake.lakes import LakeTest, numbered
 from tests.support import harness, lake_readers
@@ -61,7 +60,7 @@ class Layout(LakeTest):
 
     @pytest.mark.full
     @pytest.mark.again('spark', '--spark')
-    def test_a_table_of_0_7_is_read_before_and_after_it_is_clustered(self):
+    def test_a_table_is_read_before_and_after_it_is_clustered(self):
         import pyarrow.parquet
 
         def has_clustered_file():
@@ -69,13 +68,8 @@ class Layout(LakeTest):
             merged = [task.file.file_path.removeprefix('file://') for task in tasks if task.file.record_count > 40_000]
             return any(pyarrow.parquet.read_metadata(path).num_row_groups > 1 for path in merged)
 
-        released = build_release('77fea16d', ('edgelog-connect',)) or harness.skip('git lacks the commit of 0.7')
-        old = self.world.worker(f'[lake.test]\ntopics = ["doors"]\nurl = "{self.lake}"\ncommit_every = "100ms"\n')
-        old.process.command[0] = str(released / 'edgelog-connect')
-        old.start()
-        self.store(numbered(range(5000)))
-        old.process.stop()
         self.worker('doors', more=union_read())
+        self.store(numbered(range(5000)))
         self.await_union_read()
         self.leave_to_lake()
         self.expect_every_reader_to_agree(spark=False)

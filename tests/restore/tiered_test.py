@@ -4,7 +4,6 @@ Transactions  consumers see all of a transaction or nothing, whenever the cluste
 LostObjects   what one partition has lost is named, and the rest is restored
 Erasure       what compaction erases also leaves the bucket
 Tls           an S3 server with a private CA, and a restore that has only flags
-Upgrade       no topic is tiered while a broker runs the released version
 """
 
 import collections
@@ -22,12 +21,9 @@ import time
 from concurrent.futures import ThreadPoolExecutor
 
 import pytest
-from brokers import Brokers
 from confluent_kafka import Consumer, Producer, TopicPartition
-from procs import get
 
-from tests.broker.tiered_test import TIERED, TIMEOUT, Base, OneBroker, keys_in, remote_flags
-from tests.broker.upgrading import build_release
+from tests.broker.tiered_test import TIERED, TIMEOUT, OneBroker, keys_in, remote_flags
 from tests.support import buckets, harness
 from tests.support.harness import wait_until
 
@@ -326,43 +322,3 @@ class Tls(OneBroker):
         generation = re.search(r'\): --generation (\S+)', unknown.stderr)[1]
         self.restore('restored', self.bucket, *flags, '--generation', generation, '--take-over')
         self.assertEqual(keys_in(self.launch('restored', trusted).address, 'history'), {0: [*range(100)]})
-
-
-@pytest.mark.full
-@pytest.mark.apart
-class Upgrade(Base):
-    def switch(self, index, programs, *flags):
-        process = self.cluster.processes[index]
-        process.stop()
-        process.command = [str(programs / 'edgelog-broker'), *self.arguments[index], *flags]
-        return process.start()
-
-    def test_history_moves_once_the_last_broker_is_upgraded(self):
-        released = self.args.old or build_release() or self.skipTest('needs the release in git, or --old')
-        self.cluster = Brokers(released, self.folder, self.folder / 'logs', 28_492)
-        self.addCleanup(self.cluster.stop)
-        self.bootstrap = self.cluster.start().bootstrap
-        self.arguments = [process.command[1:] for process in self.cluster.processes]
-        self.create('history', 1, *TIERED)  # The release accepts and ignores that.
-        subprocess.run(['kcat', '-b', self.bootstrap, '-P', '-t', 'history', '-K:'], input=b'1:a\n2:b\n', check=True)
-        bucket = self.folder / 'bucket'
-        remote = f'--remote-url={bucket}', '--remote-upload-interval=1s'
-        for index in (0, 1):
-            self.switch(index, self.bin, *remote)
-            self.cluster.await_ready(index)
-
-        def is_named():
-            if any('history is not tiered yet: broker 3' in get(f'{admin}/readyz')[1] for admin in self.cluster.admins()):
-                return True
-            self.switch(2, released)  # Only an upgraded controller can say so.
-            self.cluster.await_ready(2)
-            return False
-
-        harness.until(is_named, '/readyz names the old broker', TIMEOUT, 2)
-        self.assertFalse(list(bucket.glob('*/data')))
-
-        self.switch(2, self.bin, *remote)
-        wait_until(lambda: list(bucket.glob('*/data/*/*.batches')), 'the records are uploaded', TIMEOUT)
-        self.assertEqual(keys_in(self.bootstrap, 'history'), {0: [1, 2]})
-        wait_until(lambda: 'tiered' in (self.cluster.directory(2) / 'meta').read_text(), 'the feature is stored', TIMEOUT)
-        self.assertNotEqual(self.switch(2, released).child.wait(60), 0, 'the released version opened the data')
