@@ -10,7 +10,7 @@ const periods = [
   ['30', 'Last 30 days'],
   ['all', 'All'],
 ];
-// Those of docs/reference/audit-rules.md.
+// Those of docs/operate/audit.md.
 const actions = `acknowledge ask-site backup change-cluster change-device change-quota change-rights change-site change-topic
   change-user chart create-topic delete-records delete-topic download dry-run erase failed-login forget import invite login logout
   migrate mute order read replace-ca restore revoke search seek send-command unmute upgrade view`.split(/\s+/);

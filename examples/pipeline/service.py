@@ -2,7 +2,7 @@
 """Adds fields to events or to the results of a query, exactly once. To adapt it, change the three names and more_fields().
 
 service.py 127.0.0.1:9092                                        beside ./run up
-service.py log.example.org:9093 kafka-ca.pem comfort.password    with a login; see docs/use/services.md
+service.py log.example.org:9093 kafka-ca.pem comfort.password    with a login; see docs/use/reading-events.md
 """
 
 import contextlib

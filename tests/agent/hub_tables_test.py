@@ -87,7 +87,7 @@ class Tables(harness.TestCase):
     def test_the_query_of_the_manual_fits_the_table_and_a_slash_waits_for_the_record_of_its_site(self):
         self.say('zigbee2mqtt/office/west', '{"local_temperature":20,"occupied_heating_setpoint":26}')
         until(lambda: self.cloud.read('climate'), 'the thermostat has reported')
-        [row] = self.cloud.rows('query', tomllib.loads(manual('connect/command-services.md', 'toml')[0])['sql'])
+        [row] = self.cloud.rows('query', tomllib.loads(manual('connect/commands.md', 'toml')[1])['sql'])
         self.cloud.produce('setpoints', [(row.pop('key'), row)])
         until(lambda: metrics(self.stack.admins()[0]).get('edgelog_gateway_commands_open') == 1, 'the gateway has read it')
         self.cloud.run('agent', 'move', 'ams', '--site', 'ams')

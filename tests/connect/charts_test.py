@@ -1,4 +1,4 @@
-"""docs/use/charts.md and the service of docs/use/services.md, with their files and commands as they stand there.
+"""docs/use/charts.md and the service of docs/use/reading-events.md, with their files and commands as they stand there.
 
 Grafana itself does not run. The test replaces its macros and variables as its manual describes them."""
 
@@ -148,7 +148,7 @@ class Service(harness.TestCase):
     def test_the_manuals_login_lets_it_write_a_new_topic_once_through_a_kill(self):
         log = self.enterContext(SecuredBroker(self.bin, self.folder, base_port.choose(None, [0, 10, 20, 30, 50, 200]), 1))
         password = log.password_file('comfort')
-        page = (harness.ROOT / 'docs/use/services.md').read_text()
+        page = (harness.ROOT / 'docs/use/reading-events.md').read_text()
         for command in re.findall(r'^sudo edgelog (user add comfort .*)$', page, re.M):
             log.edgelog(*shlex.split(command.replace('comfort.password', str(password))))
         admin = {'bootstrap.servers': log.brokers, **log.login('admin')}

@@ -86,7 +86,7 @@ class Troubleshooting(harness.TestCase):
             for ending in ('cc', 'h')
             for file in (harness.ROOT / folder).rglob(f'*.{ending}')
         )
-        tables = ''.join(page.read_text() for page in (harness.ROOT / 'docs/operate').glob('troubleshoot*.md'))
+        tables = (harness.ROOT / 'docs/operate/troubleshooting.md').read_text()
         symptoms = re.findall(r'^\| [^|]* says (`[^|]*)\|', tables, re.M)
         quoted = {words for symptom in symptoms for words in re.findall(r'`([^`]+)`', symptom)}
         self.assertIn('no answer in time', quoted)
@@ -101,8 +101,7 @@ class Upgrade(harness.TestCase):
             node.args[0].value for node in ast.walk(source) if isinstance(node, ast.Call) and ast.unparse(node.func) == 'follow'
         ]
         self.assertIn('Upgrade the sites', steps)
-        files = (harness.ROOT / 'docs/install/upgrade.md', *harness.ROOT.glob('docs/releases/*.md'))
-        page = ''.join(file.read_text() for file in files)
+        page = (harness.ROOT / 'docs/install/upgrade.md').read_text()
         self.assertEqual([step for step in steps if step not in page], [], 'change tests/e2e/upgrade_test.py with the page')
 
 
@@ -142,7 +141,7 @@ class FirstHour(Checkout):
     def test_the_commands_print_what_the_page_says(self):
         if not all(port_is_free(9092 + offset) for offset in range(0, 900, 100)):
             self.skipTest('SKIPPED: the ports of the page are in use')
-        text = ''.join((harness.ROOT / 'docs/start' / page).read_text() for page in ('start.md', 'own-data.md'))
+        text = (harness.ROOT / 'docs/start/start.md').read_text()
         (_, first_terminal), *blocks = BLOCK.findall(text)
         up = self.start('up', 'env', '-C', self.folder, 'bash', '-c', f'exec {first_terminal}')
         wait_until(lambda: '"console": "http://127.0.0.1:9892' in up.log.read_text(), 'the server is up', SECONDS, [up])

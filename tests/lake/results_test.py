@@ -100,7 +100,7 @@ class Corrections(LakeTest):
         worker = self.worker('hourly')
         self.await_rows('hourly', 1)
         current = self.correct_erase_and_restore(worker)
-        view = re.search(r'CREATE VIEW hourly AS (.*?)```', (harness.ROOT / 'docs/reference/lake-rules.md').read_text(), re.S)[1]
+        view = re.search(r'CREATE VIEW hourly AS (.*?)```', (harness.ROOT / 'docs/reference/lake-tables.md').read_text(), re.S)[1]
         query = f'SELECT kwh FROM ({view.replace("lake.topics.hourly", "{table}")}) WHERE kwh NOTNULL ORDER BY 1'
         self.assertEqual([row['kwh'] for row in lake_readers.duckdb_rows(self.place('hourly'), query)], current)
         self.assertEqual((self.total('hourly'), self.metadata('hourly')['properties']['edgelog.format']), (19, '1'))

@@ -1,7 +1,7 @@
 """Two topics get the same random events. The log keeps all of `kept`, and loses the start of `years`, which a lake keeps.
 After each random step, every reader must answer both alike, for the administrator and for two viewers.
 
-comparable() has the differences that the lake's format forces; docs/reference/lake-rules.md, "Union read", lists them.
+comparable() has the differences that the lake's format forces; docs/use/history.md, "Limits", lists them.
 EDGELOG_SEED chooses the first seed."""
 
 import decimal
