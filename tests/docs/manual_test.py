@@ -119,6 +119,13 @@ class Checkout(harness.TestCase):
 
 
 class Readme(Checkout):
+    def test_its_session_is_a_part_of_the_pipeline_tutorial(self):
+        (session,) = [text for kind, text in BLOCK.findall((harness.ROOT / 'README.md').read_text()) if kind == 'console']
+        page = iter((harness.ROOT / 'docs/start/pipeline.md').read_text().splitlines())
+        for line in session.splitlines():
+            if not line.startswith('# '):
+                self.assertIn(line.removeprefix('$ '), page)
+
     def test_the_demo_ends_as_promised_and_ci_runs_the_other_command(self):
         lines = re.findall(r'^(\./run \w+) +# (.*)$', (harness.ROOT / 'README.md').read_text(), re.M)
         (demo, promise), (test, _) = lines
@@ -132,12 +139,6 @@ class Readme(Checkout):
 
 
 class FirstHour(Checkout):
-    def test_the_event_of_the_readme_is_that_of_the_first_hour(self):
-        (session,) = [text for kind, text in BLOCK.findall((harness.ROOT / 'README.md').read_text()) if kind == 'console']
-        page = (harness.ROOT / 'docs/start/start.md').read_text().splitlines()
-        for line in session.splitlines():
-            self.assertIn(line.removeprefix('$ ').removeprefix('build/quick/bin/'), page)
-
     def test_the_commands_print_what_the_page_says(self):
         if not all(port_is_free(9092 + offset) for offset in range(0, 900, 100)):
             self.skipTest('SKIPPED: the ports of the page are in use')

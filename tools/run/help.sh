@@ -65,6 +65,11 @@ T
   --sites ID,...   start these agents too, each with a Mosquitto; devices connect to the ports that the JSON line names
   --mapping NAME   how these agents read what devices publish (json)
   --topics NAME:PARTITIONS,...   restrict what agents may write (default: every topic, created when needed)
+  --pipeline FOLDER   apply this pipeline's folder; examples/pipeline is one
+  --connections DIR   with --pipeline: a NAME.toml for each connection that is not to be SQLite
+  --zone ZONE      with --secure or --pipeline: the time zone of sites that have none (this machine's)
+  --alerts FILE    settings of edgelog watch, whose [[notify]] tables say where alerts go
+  --bin DIR        run these programs instead of building any
   --gateways N     how many gateways share the work (1)
   --workers HOST:PORT,...   each edgelog-connect and edgelog-streams that the console shall show
   ./run up
