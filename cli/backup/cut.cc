@@ -120,8 +120,7 @@ Result<Cut::Ends> Cut::read_ends() {
 Result<wire::BackupResponse> Cut::ask(NodeId node, const wire::BackupRequest& request, const std::string& subject) {
   auto response = cluster_.ask<wire::BackupResponse>(node, request);
   if (!response && request.step == Step::hold)
-    return Error{response.error().code,
-                 response.error().what + " (a backup needs edgelog's own brokers, of version 0.4 or later)"};
+    return Error{response.error().code, response.error().what + " (a backup needs edgelog's own brokers)"};
   if (!response) return response;
   if (response->error_code == wire::ErrorCode::cluster_authorization_failed)
     return Error{Code::io, "a backup holds all events and logins, so only the user admin may take one"};

@@ -271,7 +271,7 @@ Status check_own_brokers(Cluster& cluster) {
   const auto members = memberships(cluster);
   if (members || members.error().code != Code::unsupported) return Ok{};
   return Error{Code::unsupported,
-               "a backup needs edgelog's own brokers, of version 0.4 or later. Back up Apache Kafka with its own "
+               "a backup needs edgelog's own brokers. Back up Apache Kafka with its own "
                "tools, and the lake with `edgelog lake copy`"};
 }
 

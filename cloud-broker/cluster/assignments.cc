@@ -107,7 +107,7 @@ bool Assignments::step(Instant now, const PartitionId& id, Wanted& wanted, const
   if (!core.confirmed()) return false;
   // K17: one that ends before the log begins would have to copy it again.
   const Offset end = std::max(std::exchange(wanted.end, core.log().end), replica->partition->local_start());
-  // K20: a majority of the new voters must know the log start too. Brokers of older versions report none.
+  // K20: a majority of the new voters must know the log start too.
   const Offset start = replica->partition->log_start() > Offset{0} ? replica->partition->log_start() : Offset{-1};
   const auto next = next_voters(voters, wishes, replicas_.self(), [&](NodeId node) {
     const auto acknowledged = core.acknowledged(node);

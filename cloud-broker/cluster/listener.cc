@@ -91,7 +91,7 @@ template <class Request, class Handle>
 void Listener::take(const Asked& asked, Bytes body, const Handle& handle) {
   Request request;
   if (!Request::api.serves(asked.version) || !wire::decode(body, asked.version, request))
-    return refuse(asked, "malformed request, or of a newer version");
+    return refuse(asked, "malformed request, or of a version that this broker does not speak");
   handle(request);
 }
 

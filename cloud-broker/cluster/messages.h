@@ -1,5 +1,5 @@
 #pragma once
-// What brokers of a cluster say to each other: docs/reference/protocol.md, "Between brokers". Kafka's framing and
+// What brokers of a cluster say to each other: docs/internals/wire.md, "Between brokers". Kafka's framing and
 // encodings with API keys of our own, on a listener of its own. A message is a plain struct with one describe().
 #include <cstdint>
 #include <string>
@@ -17,16 +17,16 @@ namespace edgelog::broker::cluster {
 
 inline constexpr wire::Api hello_api{.key = 1000, .name = "Hello", .first = 1, .last = 1};
 inline constexpr wire::Api prove_api{.key = 1001, .name = "Prove", .first = 1, .last = 1};
-inline constexpr wire::Api ping_api{.key = 1002, .name = "Ping", .first = 0, .last = 2};
+inline constexpr wire::Api ping_api{.key = 1002, .name = "Ping", .first = 2, .last = 2};
 inline constexpr wire::Api votes_api{.key = 1003, .name = "Votes", .first = 1, .last = 1};
 // Its version is the format of what it has in common with the log: markers and horizons (docs/internals/formats.md).
-inline constexpr wire::Api replicate_api{.key = 1004, .name = "Replicate", .first = 4, .last = 6};
-inline constexpr wire::Api forward_api{.key = 1005, .name = "Forward", .first = 0, .last = 1};
+inline constexpr wire::Api replicate_api{.key = 1004, .name = "Replicate", .first = 6, .last = 6};
+inline constexpr wire::Api forward_api{.key = 1005, .name = "Forward", .first = 1, .last = 1};
 inline constexpr wire::Api producers_api{.key = 1006, .name = "Producers", .first = 0, .last = 0};
 inline constexpr wire::Api lag_api{.key = 1007, .name = "Lag", .first = 0, .last = 0};
-inline constexpr wire::Api about_api{.key = 1008, .name = "About", .first = 0, .last = 1};
+inline constexpr wire::Api about_api{.key = 1008, .name = "About", .first = 1, .last = 1};
 inline constexpr wire::Api transactions_api{.key = 1009, .name = "Transactions", .first = 0, .last = 0};
-inline constexpr wire::Api reach_api{.key = 1010, .name = "Reach", .first = 0, .last = 1};
+inline constexpr wire::Api reach_api{.key = 1010, .name = "Reach", .first = 1, .last = 1};
 inline constexpr wire::Api tier_api{.key = 1011, .name = "Tier", .first = 0, .last = 0};
 inline constexpr wire::Api continuity_api{.key = 1012, .name = "Witness", .first = 0, .last = 0};
 
@@ -108,12 +108,12 @@ struct PingResponse {
       v.field(m.to);
     }
   };
-  std::vector<Span> skipped = {};  // time that it leaves out of ages (K29); older versions count all
+  std::vector<Span> skipped = {};  // time that it leaves out of ages (K29)
   static void describe(auto& v, auto& m) {
     v.field(m.stage);
     v.field(m.full);
-    v.field(m.wall, wire::since(1));
-    v.field(m.skipped, wire::since(2));
+    v.field(m.wall);
+    v.field(m.skipped);
   }
 };
 
@@ -170,8 +170,8 @@ struct ReplicateRequest {
       v.field(m.observes);
       v.field(m.again);
       v.field(m.leaves);
-      v.field(m.log_start, wire::since(5));
-      v.field(m.floor, wire::since(5));
+      v.field(m.log_start);
+      v.field(m.floor);
     }
   };
   std::vector<Item> items;
@@ -218,7 +218,7 @@ struct ReplicateResponse {
       v.field(m.horizons);
       v.field(m.append_ms);
       v.field(m.batches);
-      v.field(m.history_start, wire::since(6));
+      v.field(m.history_start);
     }
   };
   std::vector<Item> items;
@@ -298,7 +298,7 @@ struct ReachResponse {
     v.field(m.client_host);
     v.field(m.client_port);
     v.field(m.leads);
-    v.field(m.listeners, wire::since(1));
+    v.field(m.listeners);
   }
 };
 
@@ -307,7 +307,6 @@ struct ForwardRequest {
   static constexpr const wire::Api& api = forward_api;
   std::string client_host;
   Bytes frame;
-  // Version 0 is from `listen`, whose clients may do everything.
   std::string listener = {}, principal = "User:ANONYMOUS";
   bool superuser = true;
 
@@ -315,13 +314,12 @@ struct ForwardRequest {
     return {caller.host, frame, caller.listener, caller.principal, caller.superuser};
   }
   Caller caller() const { return {client_host, listener, principal, superuser}; }
-  wire::Version version_min() const { return listener.empty() ? 0 : 1; }
   static void describe(auto& v, auto& m) {
     v.field(m.client_host);
     v.field(m.frame);
-    v.field(m.listener, wire::since(1));
-    v.field(m.principal, wire::since(1));
-    v.field(m.superuser, wire::since(1));
+    v.field(m.listener);
+    v.field(m.principal);
+    v.field(m.superuser);
   }
 };
 struct ForwardResponse {
@@ -335,7 +333,7 @@ struct ForwardResponse {
 };
 
 // Request and response: the features that the sender supports, and the addresses of its `listeners`. It precedes
-// Hello; older brokers do not know it.
+// Hello.
 struct About {
   static constexpr const wire::Api& api = about_api;
   std::vector<std::string> features;
@@ -345,7 +343,7 @@ struct About {
   }
   static void describe(auto& v, auto& m) {
     v.field(m.features);
-    v.field(m.listeners, wire::since(1));
+    v.field(m.listeners);
   }
 };
 

@@ -70,8 +70,6 @@ void PeerLink::ask(const Request& request, Instant deadline, std::function<void(
   // Encoded now: what the request views may be gone when the connection takes it.
   Buffer body;
   call.version_max = link_.ready() ? link_.version(Request::api) : Request::api.last;
-  if constexpr (requires { request.version_min(); })
-    if (call.version_max < request.version_min()) return done(nullptr);  // an older version would mean something else
   wire::encode(request, call.version_max, body);
   call.encode = [body = std::move(body)](wire::Version version, std::int32_t correlation_id, Buffer& out) {
     encode_frame(Request::api.key, version, correlation_id, body, out);

@@ -25,7 +25,7 @@ class Peers {
     Instant since{};      // heard, or not
     Introduction known;   // of the last time that it was heard; `node` is set always
     bool full = false;    // its disk, when it last answered
-    WallMillis wall{-1};  // its clock then; -1: its version does not tell
+    WallMillis wall{-1};  // its clock then; -1: it has not answered yet
     Duration round_trip{};
     Instant asked{};  // the latest ping that it answered
     Instant ping_at = never;

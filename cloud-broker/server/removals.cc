@@ -45,7 +45,7 @@ void Removals::remove(const std::vector<NodeId>& nodes, bool validate_only, Wall
   const std::vector<NodeId> brokers = records.empty() ? std::vector<NodeId>{} : must_support(nodes);
   for (const NodeId node : brokers)
     if (const Status fit = gate_.check(node, wire::removal_feature); !fit)
-      return done(ErrorCode::policy_violation, "Removing needs 0.4 or later on all brokers: " + fit.error().what + ".");
+      return done(ErrorCode::policy_violation, "Not all brokers are ready for a removal: " + fit.error().what + ".");
   if (validate_only) return done(ErrorCode::none, {});
   if (const Status enabled = gate_.enable(wire::removal_feature, wall, brokers); !enabled)
     return done(ErrorCode::kafka_storage_error, enabled.error().what);

@@ -16,7 +16,7 @@ namespace edgelog::ops {
 namespace {
 
 constexpr std::int8_t broker_resource_type = 4;
-constexpr const char* needs_edgelog = "this needs edgelog's own brokers, of version 0.4 or later";
+constexpr const char* needs_edgelog = "this needs edgelog's own brokers";
 
 using BrokerStates = std::map<std::string, std::string, std::less<>>;
 

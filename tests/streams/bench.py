@@ -184,7 +184,7 @@ class Ours(Side):
         eventually(lambda: self.instance.json(f'/queries/{self.name}')['event_time_ms'] > now() - 60_000)
         (self.stage.dir / f'{self.name}.toml').unlink()
         self.instance.reload()
-        eventually(lambda: self.instance.json('/queries'), {'queries': []})
+        eventually(lambda: self.instance.json('/queries')['queries'], [])
 
 
 class Java(Side):

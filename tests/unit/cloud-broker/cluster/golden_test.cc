@@ -51,9 +51,7 @@ TEST_F(ClusterGolden, Handshake) {
   expect("HelloResponse", 1, HelloResponse{server, of_server});
   expect("ProveRequest", 1, ProveRequest{of_client});
   expect("ProveResponse", 1, ProveResponse{"why", true});
-  expect("PingRequest", 0, PingRequest{Stage::active});
-  expect("PingResponse", 0, PingResponse{Stage::active, true});
-  expect("PingResponse", 1, PingResponse{Stage::active, true, WallMillis{9}});
+  expect("PingRequest", 2, PingRequest{Stage::active});
   expect("PingResponse", 2, PingResponse{Stage::active, true, WallMillis{9}, {{WallMillis{3}, WallMillis{5}}}});
   expect_bytes("key", derive_key("secret"));
   expect_bytes("id", as_bytes(derive_cluster_id("secret", "1=a:1,2=b:1,3=c:1,")));
@@ -78,10 +76,8 @@ TEST_F(ClusterGolden, Replication) {
     response.items.push_back({id, fetch_status, epoch, Offset{8}, Offset{1}, Offset{2}, position, {}, {}, 77, payload});
   response.items[0].markers = {{epoch, Offset{9}, {NodeId{1}, NodeId{2}}}};
   response.items[0].horizons = {{Offset{7}, 1, Offset{3}, epoch}};
-  for (const wire::Version version : {wire::Version{4}, wire::Version{5}}) {
-    expect("ReplicateRequest", version, request);
-    expect("ReplicateResponse", version, response);
-  }
+  expect("ReplicateRequest", 6, request);
+  expect("ReplicateResponse", 6, response);
   expect("ProducersRequest", 0, ProducersRequest{id, epoch, ProducerId{9}});
   expect("ProducersResponse", 0, ProducersResponse{true, ProducerId{10}, payload});
   expect("LagRequest", 0, LagRequest{{{id, NodeId{2}}}, 1000});
@@ -92,25 +88,20 @@ TEST_F(ClusterGolden, Transactions) {
   TransactionMail mail{{}, {{wire::ErrorCode::not_coordinator, ProducerId{11}, 78}}};
   for (const auto kind : {verify, marker, producer_id})
     mail.calls.push_back({kind, id, {ProducerId{10}, ProducerEpoch{2}}, "copier", true, epoch, Offset{9}, 77});
-  expect("About", 0, About{{"transactions"}});
   expect("TransactionsRequest", 0, TransactionsRequest{mail});
 }
 
 TEST_F(ClusterGolden, Forwarding) {
-  expect("ForwardRequest", 0, ForwardRequest{"/10.0.0.1", payload});
-  expect("ForwardResponse", 0, ForwardResponse{true, payload});
-  expect("ReachRequest", 0, ReachRequest{NodeId{2}});
-  expect("ReachResponse", 0, ReachResponse{true, "log2", 9092, {{id, epoch}}});
+  expect("ForwardResponse", 1, ForwardResponse{true, payload});
+  expect("ReachRequest", 1, ReachRequest{NodeId{2}});
 }
 
 TEST_F(ClusterGolden, Listeners) {
   const std::vector<Advertised> listeners{{"public", "log2", 9093}};
   expect("About", 1, About{{"security"}, listeners});
-  expect("ReachResponse", 1, ReachResponse{true, "", 0, {}, listeners});
+  expect("ReachResponse", 1, ReachResponse{true, "log2", 9092, {{id, epoch}}, listeners});
   const ForwardRequest guarded = ForwardRequest::of({"/10.0.0.1", "public", "User:a", false}, payload);
   expect("ForwardRequest", 1, guarded);
-  EXPECT_EQ(guarded.version_min(), 1);
-  EXPECT_EQ(ForwardRequest::of(Caller::unchecked("/10.0.0.1"), payload).version_min(), 0);
 }
 
 }  // namespace
