@@ -28,4 +28,10 @@ bool blames_points(int status, std::string_view complaint) {
           says("line protocol parsing error") || says("failed to parse line protocol"));
 }
 
+std::string_view remedy_for_status(int status) {
+  if (status == 401 || status == 403) return "; put \"Authorization: Token ...\" into headers_file";
+  if (status == 404) return "; create the database or bucket, or correct url";
+  return status < 400 ? "; expected 204, so url should end in /write?db=NAME or /api/v2/write?org=ORG&bucket=NAME" : "";
+}
+
 }  // namespace edgelog::connect

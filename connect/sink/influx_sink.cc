@@ -10,15 +10,6 @@
 #include "connect/sink/influx_reply.h"
 
 namespace edgelog::connect {
-namespace {
-
-std::string_view remedy_for_status(int status) {
-  if (status == 401 || status == 403) return "; put \"Authorization: Token ...\" into headers_file";
-  if (status == 404) return "; create the database or bucket, or correct url";
-  return status < 400 ? "; expected 204, so url should end in /write?db=NAME or /api/v2/write?org=ORG&bucket=NAME" : "";
-}
-
-}  // namespace
 
 // Writing cannot delete a point, so each one says in the field `retracted` whether it counts. A correction first marks
 // the further rows that it replaces; those that it still has follow, and overwrite the mark.

@@ -35,6 +35,16 @@ void apply_retentions(const pipeline::Definition& definition, lake::Settings& la
     if (!lake.lists(topic)) lake.topics.push_back(topic);
 }
 
+// With its password, so that a new one is tried at once.
+std::string connection_version(const std::string& path) {
+  const auto content = io::read_file(path);
+  if (!content) return content.error().what;
+  const auto connection = config::Document::from_file(path);
+  if (!connection) return *content;
+  const auto password = config::read_secret(connection->root().file("password_file"));
+  return password ? fmt::format("{}\n{}\n", *content, *password) : *content;
+}
+
 // A connection that this machine lacks is taken for PostgreSQL, which allows every key.
 Status check_connectors(const std::string& file, const std::string& connections) {
   const auto document = config::Document::from_file(file);
@@ -90,8 +100,7 @@ std::string connectors_version(const ConnectConfig& own, const pipeline::Subscri
   std::string version = fmt::format("{}\n{} {}\n", connectors, definition.lake, definition.former_lake);
   for (const std::string& name : pipeline::connections_in(own.connections)) {
     if (connectors.find(name) == std::string::npos) continue;
-    const auto content = io::read_file(pipeline::connection_path(own.connections, name));
-    version += name + '\n' + (content ? *content : content.error().what);
+    version += name + '\n' + connection_version(pipeline::connection_path(own.connections, name));
   }
   return version;
 }

@@ -15,6 +15,7 @@
 #include "connect/source/source.h"
 #include "connect/worker/first_copy.h"
 #include "connect/worker/kinds.h"
+#include "connect/worker/reach.h"
 #include "connect/worker/source_topic.h"
 #include "lake/writer/lake.h"
 #include "ops/adapters/zones.h"
@@ -42,7 +43,14 @@ Status as_member(const KafkaSettings& kafka, const std::string& kind, const std:
   }
 }
 
+Status reach_target(const SinkConfig& config, const std::atomic<bool>& stop) {
+  if (config.webhook.empty()) return make_store(config)->connect();
+  const auto reach = format_kind(config.format)->reach;
+  return reach == nullptr ? Ok{} : reach(config, stop);
+}
+
 Status run_sink(const KafkaSettings& kafka, const SinkConfig& config, Report& report, const std::atomic<bool>& stop) {
+  TRY(reach_target(config, stop));
   auto writer = KafkaWriter::open(kafka);
   if (!writer) return std::move(writer).error();
   DeadLetters dead_letters(**writer, config.name);
@@ -100,6 +108,7 @@ Status run_source(const KafkaSettings& kafka, const SourceConfig& config, Report
   SourceTopic topic(**writer, kafka, config, report);
   TRY(topic.prepare());
   const auto table = make_table(config, report.retained_wal);
+  TRY(reach_table(*table));
   const auto compare = [&](LogReader& reader) {
     Source source({config.name, config.topic, config.every}, reader, **writer, *table, report, io::boottime_now, stop);
     source.on_copied = [&] { first_copy.complete(); };

@@ -13,6 +13,7 @@
 #include "connect/adapters/sqlite_table.h"
 #include "connect/sink/influx_sink.h"
 #include "connect/sink/webhook_sink.h"
+#include "connect/worker/reach.h"
 
 namespace edgelog::connect {
 namespace {
@@ -89,9 +90,9 @@ std::span<const DatabaseKind> database_kinds() {
 
 std::span<const FormatKind> format_kinds() {
   static const std::vector<FormatKind> kinds{
-      {"json", run_webhook},
-      {"influxdb", run_line_protocol},
-      {"victoriametrics", run_line_protocol},
+      {.name = "json", .run = run_webhook, .reach = reach_webhook},
+      {.name = "influxdb", .run = run_line_protocol, .reach = reach_line_protocol},
+      {.name = "victoriametrics", .run = run_line_protocol, .reach = reach_line_protocol},
   };
   return kinds;
 }

@@ -44,6 +44,8 @@ struct FormatKind {
   Status (*run)(const SinkConfig&, const SinkPorts&);
   std::vector<std::string_view> schemes = {"http://", "https://"};
   std::string_view example = "http://HOST/PATH or https://HOST/PATH";
+  // Tries the target without sending an event; see reach.h. nullptr if there is no way.
+  Status (*reach)(const SinkConfig&, const std::atomic<bool>& stop) = nullptr;
 };
 
 std::span<const DatabaseKind> database_kinds();

@@ -58,7 +58,10 @@ class Generation {
     if (now.is_applied && noted_slots(own_) != slots_) return false;
     if (const std::string version = connectors_version(own_, now); version != version_) {
       // A connection that somebody is editing must not stop what runs.
-      if (now.digest != digest_.load() || applied_.has_mistake || !apply_pipeline(own_, now).has_mistake) return false;
+      if (now.digest != digest_.load() || applied_.has_mistake || !apply_pipeline(own_, now).has_mistake) {
+        digest_.store("restarting");  // `edgelog apply` must not take these jobs for those with the new connection.
+        return false;
+      }
       if (std::exchange(refused_version_, version) != version)
         LOG(warning, "a connection in {} is wrong; its connectors go on with the former one", own_.connections);
       has_wrong_connection_ = true;
@@ -71,12 +74,13 @@ class Generation {
 
   // Every connector survives a kill, so leaving a blocked one behind loses nothing.
   void stop(bool returns) {
-    announcer_.ask_to_stop(returns);
+    if (!returns) announcer_.ask_to_stop(false);
     std::vector<worker::Job*> jobs;
     for (const auto& connector : connectors_) jobs.push_back(&connector->job());
     // Leaving a group during a rebalance may take five seconds.
-    if (!worker::stop_all(jobs, seconds(6)) || !announcer_.stop())
-      std::_Exit(returns ? exit_to_be_restarted : EXIT_SUCCESS);
+    const bool have_stopped = worker::stop_all(jobs, seconds(6));
+    announcer_.ask_to_stop(returns);
+    if (!have_stopped || !announcer_.stop()) std::_Exit(returns ? exit_to_be_restarted : EXIT_SUCCESS);
     admin_->stop();
   }
 
