@@ -71,8 +71,9 @@ Status show_flow(Call& call) {
 }
 
 Result<std::vector<std::string>> declared_outputs(const Call& call) {
-  if (!call.has("writes"))
-    return Error{Code::invalid, "expected --writes: the topics that this group's service writes, or '' for none"};
+  if (!call.has("writes") && !call.has("must-run"))
+    return Error{Code::invalid,
+                 "expected --writes with the topics that this group's service writes, or --must-run if it writes none"};
   std::set<std::string> topics;
   for (const std::string& list : call.texts("writes"))
     for (const std::string& topic : text::split(list, ',')) topics.emplace(text::trim(topic));
@@ -101,12 +102,14 @@ Status group_set(Call& call) {
   const auto topics = declared_outputs(call);
   if (!topics) return topics.error();
   TRY(call.connect());
-  if (topics->empty()) {
+  if (topics->empty() && !call.has("must-run")) {
     TRY(put_worker_record(call.cluster(), service_key(group), std::nullopt));
-    return call.done(fmt::format("The flow shows no output of group {}.", group));
+    return call.done(fmt::format("The flow shows no output of group {}, and it may stop without an alert.", group));
   }
   warn_of_unknown_names(call.cluster(), group, *topics);
   TRY(put_worker_record(call.cluster(), service_key(group), encode_outputs(*topics)));
+  if (topics->empty())
+    return call.done(fmt::format("Group {} is a service that must run, and writes no topic.", group));
   return call.done(fmt::format("The flow shows that group {} writes {}.", group, joined(*topics)));
 }
 
@@ -117,9 +120,10 @@ std::vector<Command> flow_commands() {
   return {
     {"flow", "", "Show how data flows from the sites to your databases; exit code 1 for a fault", show_flow,
      {workers_flag}, {"", "--json | jq '.parts[] | select(.state == \"fault\")'"}},
-    {"group set", "GROUP", "Declare which topics a group's service writes, for the flow", group_set,
-     {{"writes", "TOPIC,...", "all of its outputs; '' removes them; required"}},
-     {"occupancy-service --writes occupancy", "occupancy-service --writes ''"}},
+    {"group set", "GROUP", "Declare a group as a service that must run, and which topics it writes", group_set,
+     {{"writes", "TOPIC,...", "all of its outputs; '' removes the declaration"},
+      {"must-run", "", "instead of --writes, for a service that writes no topic"}},
+     {"occupancy-service --writes occupancy", "billing --must-run"}},
   };
 }
 // clang-format on

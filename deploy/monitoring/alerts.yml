@@ -293,7 +293,7 @@ groups:
           remedy: "`edgelog losses --show dead_letters` names the reasons."
 
       - alert: EdgelogConsumerBehind
-        expr: edgelog_consumergroup_lag_seconds > 300
+        expr: edgelog_consumergroup_lag_seconds > 300 and on (instance) edgelog_alerts{kind="group_lag"} == 1
         for: 10m
         labels: {severity: warning}
         annotations:

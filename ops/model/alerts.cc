@@ -10,6 +10,7 @@
 #include "common/text/strings.h"
 #include "common/wire/lake_wait.h"
 #include "common/wire/operator_configs.h"
+#include "ops/model/flow_steps.h"
 #include "ops/model/format.h"
 #include "ops/model/loss_alerts.h"
 #include "ops/model/reported_cause.h"
@@ -218,7 +219,8 @@ void examine_idle_groups(const Snapshot& snapshot, Findings& findings) {
 void examine_consumers(const Snapshot& snapshot, Findings& findings) {
   for (const Group& group : snapshot.groups) {
     if (group.expired > 0) findings.push_back({"group_overtaken", group.name, plural(group.expired, "event")});
-    if (group.lag_ms > lagging_after_ms) findings.push_back({"group_lag", group.name, duration_text(group.lag_ms)});
+    if (group.lag_ms > lagging_after_ms && !may_have_finished(snapshot, group))
+      findings.push_back({"group_lag", group.name, duration_text(group.lag_ms)});
   }
 }
 

@@ -98,9 +98,10 @@ void Announcements::add(const EventView& record) {
   if (!key.starts_with(service_key_prefix)) return;
   const std::string group = key.substr(service_key_prefix.size());
   outputs_.erase(group);
-  if (outputs_.size() >= declared_services_max) return;
+  if (outputs_.size() >= declared_services_max || !told.has("writes")) return;
+  std::vector<std::string>& topics = outputs_[group];
   for (const json::Value& topic : told.array("writes", service_outputs_max))
-    if (!topic.text.empty()) outputs_[group].emplace_back(topic.text.substr(0, 256));
+    if (!topic.text.empty()) topics.emplace_back(topic.text.substr(0, 256));
 }
 
 void Announcements::clear() {

@@ -14,6 +14,7 @@ namespace {
 
 // A consumer that assigns itself its partitions is no member of its group, and commits every few seconds.
 constexpr std::int64_t unattended_after_ms = 15'000;
+constexpr std::string_view query_group_prefix = "edgelog-streams.", connector_group_prefix = "connect-";
 
 using StepKey = std::pair<PartKind, std::string>;
 
@@ -76,11 +77,6 @@ std::vector<PartKind> kinds_of_reporter(const Loss& loss) {
   if (loss.of_agent()) return {PartKind::sites};
   if (loss.reporter == "query") return {PartKind::query};
   return {PartKind::source, PartKind::sink, PartKind::lake};
-}
-
-// A script leaves the same group as a dead service. `edgelog group set` declares a service that must run.
-bool may_have_finished(const Snapshot& snapshot, const FlowPart& part, const Group& group) {
-  return part.kind == PartKind::service && group.state == "empty" && !snapshot.service_outputs.contains(group.name);
 }
 
 bool is_own_group(const Group& group) { return group.internal() || group.of_gateways || group.name == "edgelog-watch"; }
@@ -177,10 +173,9 @@ void FlowSteps::add_jobs_of_silent_workers() {
 
 // Kafka Connect names the groups of its sinks as we do. A source whose login is older than its own group uses a sink's.
 StepKey FlowSteps::key_of_group(const std::string& group) const {
-  constexpr std::string_view query_prefix = "edgelog-streams.", connector_prefix = "connect-";
-  if (group.starts_with(query_prefix)) return {PartKind::query, group.substr(query_prefix.size())};
-  if (!group.starts_with(connector_prefix)) return {PartKind::service, group};
-  const std::string name = group.substr(connector_prefix.size());
+  if (group.starts_with(query_group_prefix)) return {PartKind::query, group.substr(query_group_prefix.size())};
+  if (!group.starts_with(connector_group_prefix)) return {PartKind::service, group};
+  const std::string name = group.substr(connector_group_prefix.size());
   if (is_source_group(group)) return {PartKind::source, name.substr(0, name.rfind('.'))};
   if (name.ends_with(".lake")) return {PartKind::lake, name.substr(0, name.rfind('.'))};
   const bool is_source = steps_.contains({PartKind::source, name}) && !steps_.contains({PartKind::sink, name});
@@ -203,7 +198,7 @@ void FlowSteps::add_group(const Group& group) {
   part.group = group.name;
   if (group.lag >= 0) part.lag = group.lag;
   part.lag_ms = group.lag_ms;
-  if (part.fault.empty() && !may_have_finished(snapshot_, part, group)) part.fault = fault_of_group(group);
+  if (part.fault.empty() && !may_have_finished(snapshot_, group)) part.fault = fault_of_group(group);
   if (!is_job) part.detail = group.members.empty() ? "no consumers" : plural(std::ssize(group.members), "consumer");
 }
 
@@ -226,6 +221,11 @@ void FlowSteps::add_loss(const Loss& loss) {
 }
 
 }  // namespace
+
+bool may_have_finished(const Snapshot& snapshot, const Group& group) {
+  const bool is_job = group.name.starts_with(query_group_prefix) || group.name.starts_with(connector_group_prefix);
+  return group.state == "empty" && !is_job && !is_own_group(group) && !snapshot.service_outputs.contains(group.name);
+}
 
 std::string fault_of_group(const Group& group) {
   if (is_own_group(group)) return "";

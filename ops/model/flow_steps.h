@@ -9,6 +9,9 @@ struct FlowStep {
   std::set<std::string> reads = {}, tables = {}, writes = {};
 };
 
+// A script leaves the same group as a dead service. `edgelog group set` declares a service that must run.
+bool may_have_finished(const Snapshot& snapshot, const Group& group);
+
 // Why its consumers do not pass data on; empty: they do.
 std::string fault_of_group(const Group& group);
 

@@ -320,6 +320,8 @@ class Groups(unittest.TestCase):
             producer.flush(SECONDS)
             end(SECONDS)
         world.commit('waiting', 'held', [1])
+        world.run('group', 'set', 'waiting', '--must-run')
+        self.addCleanup(world.run, 'group', 'set', 'waiting', '--writes', '')
         self.assertIn('waiting (1 h', world.run('status', code=1).stdout)
         self.assertIn('holds back 1 event', world.run('consume', 'held').stderr)
         producer.abort_transaction(SECONDS)

@@ -1,6 +1,7 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
+#include "ops/model/alerts.h"
 #include "ops/model/flow_graph.h"
 
 namespace edgelog::ops {
@@ -75,6 +76,17 @@ TEST_F(FlowTest, AScriptThatHasFinishedAndALakeWithoutMetersAreHealthy) {
   snapshot.groups.push_back({.name = "script", .state = "empty", .topics = {"climate"}, .lag = 9, .lag_ms = 900'000});
   snapshot.connectors.push_back({.name = "all", .kind = "lake", .state = "running", .topics = {"climate", "water"}});
   EXPECT_EQ(parts("ok"), parts());
+}
+
+TEST_F(FlowTest, LagRaisesAnAlertUnlessAScriptMayHaveFinished) {
+  snapshot.groups.clear();
+  for (const char* name : {"billing", "connect-archive", "edgelog-streams.hourly", "script"})
+    snapshot.groups.push_back({.name = name, .state = "empty", .lag = 9, .lag_ms = 900'000});
+  snapshot.groups.push_back({.name = "slow", .state = "stable", .lag = 9, .lag_ms = 900'000});
+  std::vector<std::string> lagging;
+  for (const Finding& finding : findings_of(snapshot))
+    if (finding.kind == "group_lag") lagging.push_back(finding.subject);
+  EXPECT_THAT(lagging, ElementsAre("billing", "connect-archive", "edgelog-streams.hourly", "slow"));
 }
 
 TEST_F(FlowTest, AServiceThatDiesAtItsFirstEventIsNotHealthy) {
