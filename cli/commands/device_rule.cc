@@ -177,17 +177,6 @@ bool is_chosen_by(const Call& call, const std::vector<DeviceRule>& named, const 
   });
 }
 
-Status end_mutes(Call& call, const std::vector<Mute>& outdated) {
-  if (outdated.empty()) return Ok{};
-  TableWriter writer(call.cluster(), alerts_topic);
-  for (const Mute& mute : outdated) writer.put(mute_key(mute), std::nullopt);
-  if (const Status written = writer.flush(); !written)
-    return Error{written.error().code,
-                 "the old rule is gone, but its mutes need `edgelog alert unmute`: " + written.error().what};
-  tell(fmt::format("This ends {} of the old rule.", plural(std::ssize(outdated), "mute")));
-  return Ok{};
-}
-
 // Without --field, all rules for these devices go. So do those of caretakers.
 Status remove_rules(Call& call) {
   if (call.has("add")) return Error{Code::invalid, "expected either --add or --remove"};
@@ -273,6 +262,17 @@ Status write_rules(Call& call, const RuleChanges& changes) {
 }
 
 }  // namespace
+
+Status end_mutes(Call& call, const std::vector<Mute>& outdated) {
+  if (outdated.empty()) return Ok{};
+  TableWriter writer(call.cluster(), alerts_topic);
+  for (const Mute& mute : outdated) writer.put(mute_key(mute), std::nullopt);
+  if (const Status written = writer.flush(); !written)
+    return Error{written.error().code,
+                 "the old rule is gone, but its mutes need `edgelog alert unmute`: " + written.error().what};
+  tell(fmt::format("This ends {} of the old rule.", plural(std::ssize(outdated), "mute")));
+  return Ok{};
+}
 
 Result<std::vector<DeviceRule>> rules_of_flags(const std::string& devices,
                                                const std::multimap<std::string, std::string>& flags) {

@@ -8,6 +8,7 @@
 #include "cli/commands/name_sheet.h"
 #include "cli/commands/site_flags.h"
 #include "cli/pipeline/apply.h"
+#include "cli/pipeline/connections.h"
 #include "cli/pipeline/pull.h"
 #include "cli/pipeline/test.h"
 #include "common/enrol/workers_ca.h"
@@ -41,12 +42,14 @@ Result<applying::Names> read_device_names(const std::string& path) {
 
 applying::Hooks hooks_of(Call& call) {
   return {
-      rules_of_flags, read_device_names,
+      rules_of_flags,
+      read_device_names,
       [&call](std::vector<std::string> words, const applying::Flags& flags) {
         return run_nested(call, std::move(words), flags);
       },
       [&call](const std::string& topic, std::int64_t ms) { return expiring_events_text(call.cluster(), topic, ms); },
-      [&call](const std::vector<PlannedSite>& sites) { return set_site_labels(call, sites); }};
+      [&call](const std::vector<PlannedSite>& sites) { return set_site_labels(call, sites); },
+      [&call](const std::vector<Mute>& mutes) { return end_mutes(call, mutes); }};
 }
 
 std::string connections_of(const Call& call) { return call.text("root") + pipeline::connections_folder; }
@@ -161,19 +164,27 @@ Status apply_folder(Call& call, const applying::Planning& planning, const applyi
   return Ok{};
 }
 
+Result<applying::Folder> folder_with_connections(const Call& call, const applying::Hooks& hooks) {
+  const applying::FolderOptions options{call.words[0], call.text("sites"), connections_of(call)};
+  const auto paths = applying::define_connections(call.texts("connection"), options, hooks);
+  TRY(paths);
+  for (const std::string& path : *paths) TRY(say(call, "note", fmt::format("Wrote {}.", path)));
+  return applying::read_folder(options, hooks);
+}
+
 Status apply_command(Call& call) {
   const auto trial = duration_flag(call, "trial", "5m"), wait = duration_flag(call, "wait", "10m");
   TRY(trial);
   TRY(wait);
   const applying::Hooks hooks = hooks_of(call);
-  const auto folder = applying::read_folder({call.words[0], call.text("sites"), connections_of(call)}, hooks);
-  TRY(folder);
   if (io::file_exists(fmt::format("{}/etc/edgelog/{}", call.text("root"), worker::pause_file)))
     return Error{Code::locked, fmt::format("this server is {}", worker::pause_reason)};
   const Signer signer(enrol_folder_of(call));
   TRY(signer.sign({}));  // A missing sudo shows before anything is written.
   const auto authority = authority_of(call);
   TRY(authority);
+  const auto folder = folder_with_connections(call, hooks);
+  TRY(folder);
   TRY(call.connect());
   const applying::Installation installation{call.cluster(), call.text("root"), *authority};
   return apply_folder(call, {*folder, installation, hooks},
@@ -221,11 +232,12 @@ std::vector<Command> pipeline_commands() {
      {sites_flag, root_flag, authority_flag}, {"my-pipeline", "my-pipeline --kafka-config planner.toml"}},
     {"apply", "FOLDER", "Make all servers and sites run a pipeline's folder", apply_command,
      {{"yes", "", "do not ask before a removal or a shorter retention"}, sites_flag,
+      {"connection", "NAME=URL", "store this database on this server, and ask for its password; may be repeated"},
       {"trial", "DURATION", "how long a site tries a new bundle; default: 5m"},
       {"wait", "DURATION", "how long to wait for workers, and for a silent site; default: 10m"},
       {"allow-idle", "", "go on although no site has mapped a message with a bundle"},
       {"allow-loss", "", "apply a bundle although a site then stores less, such as when going back"}, root_flag, authority_flag},
-     {"my-pipeline", "my-pipeline --sites staging.csv --yes"}},
+     {"my-pipeline", "my-pipeline --connection building=postgresql://edgelog@db/building", "my-pipeline --sites staging.csv --yes"}},
     {"pull", "FOLDER", "Write this installation as a pipeline's folder", pull_command,
      {{"with-names", "", "also the names of devices, which may be personal"}, root_flag, authority_flag}, {"my-pipeline"}},
   };

@@ -7,6 +7,7 @@
 #include "cli/commands/commands.h"
 #include "cli/fleet/folder.h"
 #include "ops/devices/rules.h"
+#include "ops/model/notice.h"
 
 namespace edgelog::ops::cli {
 
@@ -17,6 +18,8 @@ Result<std::vector<std::string>> applied_lake_topics(Call& call);
 // The rules that `edgelog device set DEVICES` makes of these flags.
 Result<std::vector<DeviceRule>> rules_of_flags(const std::string& devices,
                                                const std::multimap<std::string, std::string>& flags);
+// Removes the mutes of rules that are gone, and says so.
+Status end_mutes(Call& call, const std::vector<Mute>& outdated);
 // What `edgelog topic set` says that this retention would delete.
 std::string expiring_events_text(Cluster& cluster, const std::string& topic, std::int64_t retention_ms);
 // The first step of `edgelog fleet apply`.

@@ -154,12 +154,23 @@ Status read_settings_files(const Hooks& hooks, Folder& folder) {
 
 }  // namespace
 
-bool Jobs::creates(const std::string& topic) const {
-  const auto is_source = [&](const pipeline::ConnectorText& connector) {
-    return connector.kind == "source" && connector.table.text("topic", connector.name) == topic;
+std::set<std::string> Jobs::outputs() const {
+  std::set<std::string> topics;
+  for (const pipeline::ConnectorText& connector : connectors)
+    if (connector.kind == "source") topics.insert(connector.table.text("topic", connector.name));
+  for (const auto& [name, query] : queries) topics.insert(query.to);
+  return topics;
+}
+
+bool Jobs::reads(const std::string& topic) const {
+  const auto is_sink = [&](const pipeline::ConnectorText& connector) {
+    return std::ranges::count(connector.table.texts("topics", {}), topic) > 0;
   };
-  return std::ranges::any_of(connectors, is_source) ||
-         std::ranges::any_of(queries, [&](const auto& entry) { return entry.second.to == topic; });
+  const auto is_reader = [&](const auto& entry) {
+    return std::ranges::count(entry.second.topics(), topic) > 0 ||
+           std::ranges::count(entry.second.tables, topic, &streams::TableSpec::topic) > 0;
+  };
+  return std::ranges::any_of(connectors, is_sink) || std::ranges::any_of(queries, is_reader);
 }
 
 Result<Jobs> read_jobs(const pipeline::Files& files) {
@@ -190,6 +201,8 @@ Result<Folder> read_folder(const FolderOptions& options, const Hooks& hooks) {
   folder.jobs = std::move(*jobs);
   TRY(check_connectors_name_connections(folder.jobs));
   TRY(read_settings_files(hooks, folder));
+  folder.definition.topics = folder.jobs.outputs();
+  for (const auto& [name, entry] : folder.topics) folder.definition.topics.insert(name);
   TRY(add_table_files(folder));
   TRY(read_fleet(options, folder));
   TRY(check_with_workers(folder, options.connections));

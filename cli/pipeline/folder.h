@@ -1,6 +1,7 @@
 #pragma once
 // A pipeline's folder (docs/operate/apply.md). Everything that can be checked without a server is checked here.
 #include <optional>
+#include <set>
 
 #include "cli/pipeline/hooks.h"
 #include "ops/kafka/roles.h"
@@ -27,13 +28,15 @@ struct Jobs {
   std::map<std::string, streams::Query> queries;
   std::vector<pipeline::ConnectorText> connectors;
 
-  // Whether a query or a source creates the topic, with settings of its own.
-  bool creates(const std::string& topic) const;
+  // The topics that queries and sources create, with settings of their own.
+  std::set<std::string> outputs() const;
+  bool creates(const std::string& topic) const { return outputs().contains(topic); }
+  bool reads(const std::string& topic) const;
 };
 
 struct Folder {
   std::string path;
-  pipeline::Definition definition = {};  // without serial, author and former_lake
+  pipeline::Definition definition = {};  // without serial, author and what earlier versions had
   Jobs jobs = {};
   std::map<std::string, TopicEntry> topics = {};
   Logins logins = {};

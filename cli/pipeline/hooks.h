@@ -8,6 +8,7 @@
 #include "cli/fleet/folder.h"
 #include "ops/devices/names.h"
 #include "ops/devices/rules.h"
+#include "ops/model/notice.h"
 
 namespace edgelog::ops::applying {
 
@@ -29,6 +30,7 @@ struct Hooks {
   std::function<std::string(const std::string& topic, std::int64_t retention_ms)> expiring_text;
   // Writes the labels, and says who gains or loses sight of what.
   std::function<Status(const std::vector<cli::PlannedSite>&)> set_labels;
+  std::function<Status(const std::vector<Mute>&)> end_mutes;
 };
 
 }  // namespace edgelog::ops::applying

@@ -95,6 +95,13 @@ Status read_devices(Cluster& cluster, Devices& devices) {
   });
 }
 
+Result<std::vector<Mute>> read_mutes(Cluster& cluster) {
+  json::Reader reader;
+  Mutes mutes;
+  TRY(read_whole_topic(cluster, alerts_topic, [&](const EventView& record) { mutes.add(reader, record); }));
+  return mutes.active(io::wall_now().value());
+}
+
 Result<std::map<std::string, fleet::Bundle>> read_ordered_bundles(const Installation& installation) {
   std::map<std::string, fleet::Bundle> bundles;
   TRY(read_whole_topic(installation.cluster, std::string(fleet::sites_topic), [&](const EventView& record) {

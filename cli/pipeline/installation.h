@@ -42,6 +42,8 @@ struct Devices {
   std::map<std::string, Named> names;
 };
 Status read_devices(Cluster& cluster, Devices& devices);
+// Those in force.
+Result<std::vector<Mute>> read_mutes(Cluster& cluster);
 
 // The bundle of each agent's last order. With an authority, only the orders that it has signed count.
 Result<std::map<std::string, fleet::Bundle>> read_ordered_bundles(const Installation& installation);

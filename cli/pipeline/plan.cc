@@ -23,6 +23,7 @@ Result<Plan> make_plan(const Planning& planning) {
   plan.definition = planning.folder.definition;
   plan.definition.serial = before.serial;
   TRY(plan_topics(planning, plan));
+  note_former_topics(planning, before, plan);
   TRY(plan_lake(planning, before, plan));
   const auto buildings = plan_sites(planning, plan);
   TRY(buildings);

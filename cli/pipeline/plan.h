@@ -42,6 +42,7 @@ Result<Plan> make_plan(const Planning& planning);
 
 // The parts of make_plan(). `before` is the last applied definition, or an empty one.
 Status plan_topics(const Planning& planning, Plan& plan);
+void note_former_topics(const Planning& planning, const pipeline::Definition& before, Plan& plan);
 Status plan_lake(const Planning& planning, const pipeline::Definition& before, Plan& plan);
 Status plan_logins(const Planning& planning, const pipeline::Definition& before, Plan& plan);
 // Returns the buildings as they are with the folder's labels.

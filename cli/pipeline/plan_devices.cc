@@ -116,6 +116,22 @@ void plan_removed_names(const Names& wanted, const Devices& devices, DeviceRecor
                             .loss = "leaves " + plural(std::ssize(removed), "device") + " unnamed"});
 }
 
+// It follows the change of the rules, or a muted alarm would be sent just before its rule goes.
+Status plan_mutes(const Planning& planning, const Registry& registry, const DeviceRecords& records, Plan& plan) {
+  std::vector<DeviceRule> gone;
+  for (const auto& [key, entry] : registry.detectors().rules.all())
+    if (records.contains(key)) gone.push_back(entry.rule);
+  if (gone.empty()) return Ok{};
+  const auto mutes = read_mutes(planning.installation.cluster);
+  TRY(mutes);
+  const std::vector<Mute> outdated = outdated_mutes(*mutes, registry, gone, planning.folder.rules);
+  if (outdated.empty()) return Ok{};
+  plan.changes.push_back({.mark = '-',
+                          .text = plural(std::ssize(outdated), "mute") + " of those rules",
+                          .make = [&hooks = planning.hooks, outdated] { return hooks.end_mutes(outdated); }});
+  return Ok{};
+}
+
 // New rules are written first, so that an interruption leaves no device unwatched.
 Status write_device_records(Cluster& cluster, const DeviceRecords& records) {
   TRY(ensure_table(cluster, devices_topic));
@@ -139,10 +155,9 @@ Status plan_devices(const Planning& planning, const std::vector<Building>& build
     plan_given_names(*planning.folder.names, devices, records, plan);
     plan_removed_names(*planning.folder.names, devices, records, plan);
   }
-  if (!records.empty())
-    plan.changes.push_back(
-        {.make = [&cluster, all = std::move(records)] { return write_device_records(cluster, all); }});
-  return Ok{};
+  if (records.empty()) return Ok{};
+  plan.changes.push_back({.make = [&cluster, records] { return write_device_records(cluster, records); }});
+  return plan_mutes(planning, devices.registry, records, plan);
 }
 
 }  // namespace edgelog::ops::applying

@@ -99,9 +99,10 @@ void check_connection(const Workers& workers, const std::string& connection, Pla
     if (worker.name.starts_with("connect/"))
       (std::ranges::count(worker.pipeline->connections, connection) > 0 ? having : lacking).push_back(worker.name);
   if (having.empty())
-    plan.obstacles.push_back(fmt::format("no running edgelog-connect has the connection {}; write {} on each server",
-                                         connection,
-                                         pipeline::connection_path(pipeline::connections_folder, connection)));
+    plan.obstacles.push_back(
+        fmt::format("no running edgelog-connect has the connection {0}; give `edgelog apply` the flag "
+                    "--connection {0}=URL, or write {1}",
+                    connection, pipeline::connection_path(pipeline::connections_folder, connection)));
   else if (!lacking.empty())
     plan.notes.push_back(fmt::format("The connection {} is missing at {}, which cannot take its connectors over.",
                                      connection, joined(lacking)));
@@ -134,7 +135,8 @@ void compare_workers(const Workers& workers, const AppliedDefinition& applied, P
   if (!behind.empty())
     plan.changes.push_back(
         {.text = "definition: another version runs at " + joined(behind), .stage = Stage::definition});
-  plan.writes_definition = is_lost || !behind.empty() || digest != plan.definition.digest();
+  plan.writes_definition = !applied.newest || is_lost || !behind.empty() || digest != plan.definition.digest() ||
+                           applied.newest->topics != plan.definition.topics;
 }
 
 // Jobs that workers announce from a definition which nobody can read any more.

@@ -137,6 +137,20 @@ Status plan_topics(const Planning& planning, Plan& plan) {
   return Ok{};
 }
 
+void note_former_topics(const Planning& planning, const pipeline::Definition& before, Plan& plan) {
+  constexpr std::size_t former_topics_max = 300;  // Their names must fit beside the largest folder.
+  std::size_t remembered = 0;
+  std::vector<std::string> unused;
+  for (const std::string& name : before.topics) {
+    if (plan.definition.topics.contains(name) || !planning.installation.cluster.topic(name)) continue;
+    if (++remembered <= former_topics_max) plan.definition.topics.insert(name);
+    if (!planning.folder.jobs.reads(name)) unused.push_back(name);
+  }
+  if (!unused.empty())
+    plan.notes.push_back(
+        fmt::format("Topics that have left the folder, and stay until `edgelog topic delete`: {}.", some_of(unused)));
+}
+
 Status plan_lake(const Planning& planning, const pipeline::Definition& before, Plan& plan) {
   const pipeline::Retentions& wanted = plan.definition.lake;
   plan.definition.former_lake = before.former_lake;

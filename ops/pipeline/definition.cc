@@ -6,6 +6,7 @@
 #include "common/io/files.h"
 #include "common/json/builder.h"
 #include "common/json/object.h"
+#include "common/json/writer.h"
 #include "common/text/base64.h"
 
 namespace edgelog::pipeline {
@@ -61,6 +62,10 @@ bool is_definition_path(std::string_view path) {
 std::string encode(const Definition& definition) {
   json::Builder out;
   out.integer("v", 1).text("kind", "pipeline").integer("serial", definition.serial).text("author", definition.author);
+  std::vector<std::string> topics;
+  topics.reserve(definition.topics.size());
+  for (const std::string& name : definition.topics) topics.push_back(json::quoted(name));
+  out.array("topics", topics);
   return add_content(out.text("digest", definition.digest()), definition).json();
 }
 
@@ -76,6 +81,7 @@ std::optional<Definition> decode_record(std::string_view signed_text) {
     if (!bytes || !is_definition_path(path)) return std::nullopt;
     definition.files[path] = std::move(*bytes);
   }
+  for (const json::Value& name : fields->array("topics")) definition.topics.emplace(name.text);
   if (definition.digest() != fields->text("digest")) return std::nullopt;
   return definition;
 }

@@ -4,6 +4,7 @@
 #include <cstdint>
 #include <map>
 #include <optional>
+#include <set>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -28,8 +29,10 @@ struct Definition {
   Retentions lake = {};
   // Of topics that earlier versions had in the lake. A server's own retention might be shorter, and delete rows.
   Retentions former_lake = {};
+  // That this version or an earlier one has had, so that `edgelog plan` can name those that are left over.
+  std::set<std::string> topics = {};
 
-  // Equal for definitions that differ only in serial and author.
+  // Equal for definitions that differ only in serial, author and topics. No worker depends on those.
   std::string digest() const;
   // Empty if there is no such file.
   std::string file(const std::string& path) const;

@@ -12,6 +12,7 @@ from procs import get, write_text
 from security import Security
 
 from tests.connect.databases import Postgres
+from tests.docs.apply_page_test import write_folder_of_page
 from tests.support import harness
 from tests.support.installation import free_base_port
 
@@ -39,8 +40,8 @@ class OneServer(harness.TestCase):
         self.assertEqual(done.returncode, code, done.stdout + done.stderr)
         return done.stdout + done.stderr
 
-    def on_server(self, command, *flags, code=0, folder=None):
-        return self.edgelog(command, folder or self.pipeline, '--root', self.root, *flags, code=code)
+    def on_server(self, command, *flags, code=0, folder=None, stdin=''):
+        return self.edgelog(command, folder or self.pipeline, '--root', self.root, *flags, code=code, stdin=stdin)
 
     def edit(self, name, old, new):
         path = self.pipeline / name
@@ -121,6 +122,96 @@ class OneServer(harness.TestCase):
         self.assertEqual(self.running(), ['comfort', 'room-climate', 'rooms'])
         self.assertEqual(self.edgelog('user', 'list', '--names').split(), ['analyst', 'connect', 'streams'])
         self.assertIn('keys', self.edgelog('topic', 'list', '--names').split())
+
+    def test_a_topic_that_has_left_the_folder_is_named_and_is_no_drift(self):
+        folder = write_text(self.folder / 'small/topics.toml', '[doors]\n[lifts]\n').parent
+        self.workers.start()
+        self.on_server('apply', folder=folder)
+        write_text(folder / 'topics.toml', '[doors]\n')
+        for command in ('plan', 'apply', 'plan'):
+            self.assertRegex(self.on_server(command, folder=folder), 'left the folder.*: lifts.\nThe installation equals')
+        self.edgelog('topic', 'delete', 'lifts', '--yes')
+        self.assertNotIn('lifts', self.on_server('plan', folder=folder))
+
+    @pytest.mark.full
+    def test_a_mute_ends_with_the_last_limit_that_it_covers(self):
+        limit = '[[rule]]\ndevices = "home/vat"\nfield = "c"\nabove = {}\n'
+        folder = write_text(self.folder / 'small/rules.toml', limit.format(8)).parent
+        write_text(folder / 'topics.toml', '[climate]\n')
+        self.workers.start()
+        self.on_server('apply', folder=folder)
+        self.start(
+            'watch',
+            self.bin / 'edgelog',
+            'watch',
+            '--brokers',
+            self.brokers,
+            *self.security.client_flags('admin'),
+            '--admin',
+            f'127.0.0.1:{harness.free_port()}',
+        )
+        as_of_an_agent = '--header', 'edgelog.origin=' + 'a' * 16
+
+        def is_listed():
+            self.edgelog('produce', 'climate', '--key', 'home/vat', *as_of_an_agent, stdin='{"c":5}\n')
+            listing = 'device', 'list', '--show', 'detectors', '--brokers', self.brokers, *self.security.client_flags('admin')
+            return 'home/vat\t' in self.call('edgelog', *listing).stdout
+
+        harness.until(is_listed, 'the limit is listed', pause=2)
+        mute = 'home/vat', '--alarm', 'c'
+        self.edgelog('alert', 'mute', *mute, '--for', '1h', '--why', 'cleaning')
+        write_text(folder / 'rules.toml', limit.format(9))
+        self.assertNotIn('mute', self.on_server('apply', folder=folder))
+        (folder / 'rules.toml').unlink()
+        self.assertIn('- 1 mute', self.on_server('apply', '--yes', folder=folder))
+        self.assertIn('is not muted', self.edgelog('alert', 'unmute', *mute, code=1))
+
+    @pytest.mark.full
+    def test_the_folder_of_the_manual_runs_once_its_password_is_right(self):
+        database = Postgres()
+        rules = database.data / 'pg_hba.conf'
+        rules.write_text('local all shops scram-sha-256\n' + rules.read_text())
+        self.enterContext(database)
+        database.sql("CREATE ROLE shops LOGIN SUPERUSER PASSWORD 'right one'")
+        database.sql('CREATE TABLE freezers (site text, device text, aisle text, PRIMARY KEY (site, device))')
+        folder = write_folder_of_page(self.folder / 'freezers')
+        write_text(folder / 'fleet/sites.csv', 'agent,bundle\nshop-1,\n')
+        self.workers.start()
+        url = database.url.replace('user=edgelog', 'user=shops')
+        for wrong, words in ((f'shop={url}', 'has no connection'), ('shops=postgresql://a:s3cret@b/c', 'none in the URL')):
+            printed = self.on_server('apply', '--connection', wrong, folder=folder, code=2)
+            self.assertIn(words, printed)
+            self.assertNotIn('s3cret', printed)
+        self.assertEqual([path.name for path in self.workers.connections.iterdir()], ['building.toml'])
+
+        apply = 'apply', '--connection', f'shops={url}'
+        printed = self.on_server(*apply, folder=folder, stdin='right one\n')
+        self.assertIn('Version', printed)
+        self.assertNotIn('right one', printed)
+        self.assertEqual(self.running(), ['freezers', 'hourly', 'hourly'])
+        self.on_server(*apply, folder=folder)  # keeps the password
+        printed = self.on_server(*apply, folder=folder, stdin='wrong\n', code=1)
+        self.assertRegex(printed, r'(?s)! sink hourly .*password authentication failed.*! source freezers ')
+        self.on_server(*apply, folder=folder, stdin='right one\n')
+
+    @pytest.mark.full
+    def test_a_sink_whose_topic_does_not_exist_must_reach_its_target(self):
+        self.workers.start()
+        closed = f'127.0.0.1:{harness.free_port()}'
+        connections = {
+            'table': f'database = "postgresql://edgelog@{closed}/away"',
+            'hook': f'url = "http://{closed}/"',
+            'chart': f'url = "http://{closed}/write?db=a"\nformat = "influxdb"',
+        }
+        for name, settings in connections.items():
+            write_text(self.workers.connections / f'{name}.toml', settings + '\n')
+        sinks = ''.join(f'[sink.{name}]\nconnection = "{name}"\ntopics = ["later"]\n' for name in connections)
+        folder = write_text(self.folder / 'small/connect.toml', sinks).parent
+        printed = self.on_server('apply', folder=folder, code=1)
+        self.assertEqual(re.findall(r'(?m)^! sink (\w+) .*connect', printed), sorted(connections))
+        for name in connections:
+            write_text(self.workers.connections / f'{name}.toml', f'database = "sqlite:{name}.db"\n')
+        self.assertIn('Waiting for a first event: sink chart, sink hook, sink table', self.on_server('apply', folder=folder))
 
     @pytest.mark.full
     def test_a_new_sink_behind_a_new_query_must_reach_its_database(self):

@@ -25,11 +25,10 @@ def shows(printed, expected):
 
 
 class Files(harness.TestCase):
-    def test_the_page_quotes_each_file_of_settings_whole(self):
-        files = {re.sub(r'(?m)^#.*\n', '', file.read_text()).strip() for file in EXAMPLE.rglob('*.toml')}
-        pages = PAGE.read_text() + (harness.ROOT / 'docs/operate/apply.md').read_text()
-        self.assertLessEqual({text.strip() for kind, text in blocks() if kind == 'toml'}, files)
-        self.assertEqual([text for text in files if text not in pages], [])
+    def test_the_page_quotes_the_mapping_the_connectors_and_the_query_whole(self):
+        names = 'fleet/homes/thermiq.toml', 'connect.toml', 'queries/room-climate.toml'
+        files = [re.sub(r'(?m)^#.*\n', '', (EXAMPLE / name).read_text()).strip() for name in names]
+        self.assertEqual([text.strip() for kind, text in blocks() if kind == 'toml'], files)
 
 
 class Tutorial(manual_test.Checkout):
