@@ -16,7 +16,6 @@ Result<std::string> read_version(Postgres& database, const std::string& table);
 struct TableTraits {
   bool may_copy = false;      // COPY refuses views and row-level security, and ignores rules
   bool row_security = false;  // for this user
-  bool needs_utc = false;     // a value without a zone could reach one of its columns
 };
 Result<TableTraits> read_traits(Postgres& database, const std::string& table);
 

@@ -48,11 +48,36 @@ std::string column_list(const Postgres& database, const Write& write, const Shee
   return fmt::format("{}", fmt::join(names, ", "));
 }
 
-// SQL that turns `text` into a value for the column. Assigning it checks the length and the domain.
-std::string converted(const Column& column, const std::string& text) {
+bool has_zoned_part(const Column& column) {
+  return column.type == Type::timestamptz || column.type == Type::timetz ||
+         std::ranges::any_of(column.parts, has_zoned_part);
+}
+
+// lay_out() adds the zone only to a plain timestamptz, and never to a key.
+bool may_lack_zone(const Column& column, const std::string& key) {
+  return has_zoned_part(column) && (column.type != Type::timestamptz || column.name == key);
+}
+
+// A time without a zone counts as UTC, but the owner's defaults and triggers must see the server's zone. So a text
+// passes through to_utc() and its converted value through from_utc(). OFFSET keeps those two steps in order.
+std::string to_utc(const std::string& text) {
+  return fmt::format("(CASE WHEN set_config('TimeZone', 'UTC', true) IS NOT NULL THEN {} END)", text);
+}
+
+std::string from_utc(const std::string& value) {
+  return fmt::format(
+      "(SELECT v FROM (SELECT {} OFFSET 0) AS z(v) WHERE set_config('TimeZone', NULL, true) IS NOT NULL)", value);
+}
+
+std::string cast_to(const Column& column, const std::string& text) {
   if (!column.structured()) return fmt::format("{}::{}", text, column.declared);
   return fmt::format(R"((SELECT v FROM json_to_record(('{{"v":' || {} || '}}')::json) AS r(v {})))", text,
                      column.declared);
+}
+
+// SQL that turns `text` into a value for the column. Assigning it checks the length and the domain.
+std::string converted(const Column& column, const std::string& text, const std::string& key) {
+  return may_lack_zone(column, key) ? from_utc(cast_to(column, to_utc(text))) : cast_to(column, text);
 }
 
 Slice next_slice(const Write& write) { return write.next_slice ? write.next_slice() : Slice::end; }
@@ -102,48 +127,63 @@ std::string kept_number(const Postgres& database, const Write& write, const Colu
 
 // SQL: the rows whose keys are in the first parameter.
 std::string rows_with_keys(const Postgres& database, const Write& write, const std::string& key) {
-  std::string declared = "text";
-  for (const Column& column : write.columns)
-    if (column.name == key) declared = column.declared;
-  return fmt::format("FROM {} WHERE {} = ANY ($1::text[]::{}[])", database.quoted_table(write.table),
-                     database.quoted(key), declared);
+  const auto column = std::ranges::find(write.columns, key, &Column::name);
+  const bool is_known = column != write.columns.end();
+  const std::string type = (is_known ? column->declared : "text") + "[]";
+  const std::string keys =
+      is_known && has_zoned_part(*column) ? from_utc(to_utc("$1::text[]") + "::" + type) : "$1::text[]";
+  return fmt::format("FROM {} WHERE {} = ANY ({}::{})", database.quoted_table(write.table), database.quoted(key), keys,
+                     type);
 }
 
-// One INSERT from an array per column. With a `key`, each key may occur once: ON CONFLICT cannot change a row twice.
-Outcome insert_arrays(Postgres& database, const Write& write, const Sheet& sheet, const std::string& key) {
+// Those that draw from a sequence, and that the sheet lacks.
+std::vector<const Column*> numbered_columns(const Write& write, const Sheet& sheet) {
+  std::vector<const Column*> columns;
+  for (std::size_t i = 0; i < write.columns.size(); ++i)
+    if (!write.columns[i].next_number.empty() && std::ranges::count(sheet.columns, i) == 0)
+      columns.push_back(&write.columns[i]);
+  return columns;
+}
+
+std::string on_conflict(const std::string& quoted_key, const std::vector<std::string>& updates, bool keeps_newer) {
+  if (updates.empty()) return fmt::format(" ON CONFLICT ({}) DO NOTHING", quoted_key);
+  return fmt::format(" ON CONFLICT ({}) DO UPDATE SET {}{}", quoted_key, fmt::join(updates, ", "),
+                     keeps_newer ? fmt::format(" WHERE (EXCLUDED.{0} < target.{0}) IS NOT TRUE", window_column) : "");
+}
+
+// One INSERT from an array per column. If it `upserts`, each key may occur once: ON CONFLICT cannot change a row twice.
+Outcome insert_arrays(Postgres& database, const Write& write, const Sheet& sheet, const std::string& key,
+                      bool upserts) {
   std::vector<std::string> values, arrays, aliases, updates;
-  std::string names = column_list(database, write, sheet), key_value;
+  std::string names = column_list(database, write, sheet), key_value, numbers;
   ArrayParameters parameters;
   for (std::size_t i = 0; i < sheet.columns.size(); ++i) {
     const Column& column = write.columns[sheet.columns[i]];
     const bool doubles = column.type == Type::float64;
     aliases.push_back(fmt::format("c{}", i));
-    values.push_back(converted(column, "u." + aliases.back()));
-    if (column.name == key) key_value = values.back();
+    values.push_back(converted(column, "u." + aliases.back(), key));
+    if (column.name == key) key_value = "given." + aliases.back();
     arrays.push_back(fmt::format("${}::{}[]", i + 1, doubles ? "float8" : "text"));
     if (column.name != key) updates.push_back(fmt::format("{0} = EXCLUDED.{0}", database.quoted(column.name)));
     doubles ? parameters.add_doubles(sheet, i) : parameters.add_texts(sheet, i);
   }
-  for (std::size_t i = 0; i < write.columns.size() && !key_value.empty(); ++i) {
-    if (write.columns[i].next_number.empty() || std::count(sheet.columns.begin(), sheet.columns.end(), i) > 0) continue;
-    names += ", " + database.quoted(write.columns[i].name);
-    values.push_back(kept_number(database, write, write.columns[i], key, key_value));
-  }
+  if (upserts && !key_value.empty())
+    for (const Column* column : numbered_columns(write, sheet)) {
+      names += ", " + database.quoted(column->name);
+      numbers += ", " + kept_number(database, write, *column, key, key_value);
+    }
   // The alias allows a table called "excluded".
-  std::string sql =
-      fmt::format("INSERT INTO {} AS target ({}){} SELECT {} FROM unnest({}) AS u({})",
-                  database.quoted_table(write.table), names, key.empty() ? "" : " OVERRIDING SYSTEM VALUE",
-                  fmt::join(values, ", "), fmt::join(arrays, ", "), fmt::join(aliases, ", "));
-  if (!key.empty())
-    sql += fmt::format(" ON CONFLICT ({}) DO {}{}", database.quoted(key), updates.empty() ? "NOTHING" : "UPDATE SET ",
-                       fmt::join(updates, ", "));
-  if (write.keeps_newer_windows && !updates.empty())
-    sql += fmt::format(" WHERE (EXCLUDED.{0} < target.{0}) IS NOT TRUE", window_column);
+  std::string sql = fmt::format(
+      "INSERT INTO {0} AS target ({1}){2} SELECT given.*{3} FROM (SELECT {4} FROM unnest({5}) AS u({6})) AS given({6})",
+      database.quoted_table(write.table), names, upserts ? " OVERRIDING SYSTEM VALUE" : "", numbers,
+      fmt::join(values, ", "), fmt::join(arrays, ", "), fmt::join(aliases, ", "));
+  if (upserts) sql += on_conflict(database.quoted(key), updates, write.keeps_newer_windows);
   return outcome_of(database, parameters.run(database.get(), sql));
 }
 
 // VALUES is the only form that can say DEFAULT for one row and not for the next.
-Outcome insert_values(Postgres& database, const Write& write, std::size_t begin, std::size_t end) {
+Outcome insert_values(Postgres& database, const Write& write, const std::string& key, std::size_t begin,
+                      std::size_t end) {
   const Sheet& sheet = write.sheet;
   std::string sql = fmt::format("INSERT INTO {} ({}) VALUES ", database.quoted_table(write.table),
                                 column_list(database, write, sheet));
@@ -159,7 +199,7 @@ Outcome insert_values(Postgres& database, const Write& write, std::size_t begin,
       }
       values.push_back(cell.data);
       sizes.push_back(static_cast<int>(cell.size));
-      sql += converted(write.columns[sheet.columns[i]], fmt::format("${}::text", values.size())) + ",";
+      sql += converted(write.columns[sheet.columns[i]], fmt::format("${}::text", values.size()), key) + ",";
     }
     sql.back() = ')';
   }
@@ -168,7 +208,7 @@ Outcome insert_values(Postgres& database, const Write& write, std::size_t begin,
                                                           nullptr, values.data(), sizes.data(), binary.data(), 0)));
 }
 
-Outcome insert_rows(Postgres& database, const Write& write) {
+Outcome insert_rows(Postgres& database, const Write& write, const std::string& key) {
   constexpr std::size_t cells_per_statement = 4'000;
   const Sheet& sheet = write.sheet;
   if (sheet.columns.empty()) {
@@ -176,11 +216,11 @@ Outcome insert_rows(Postgres& database, const Write& write) {
                                         database.quoted_table(write.table), sheet.rows.size());
     return outcome_of(database, PostgresResult(PQexec(database.get(), sql.c_str())));
   }
-  if (!sheet.uneven) return insert_arrays(database, write, sheet, "");
+  if (!sheet.uneven) return insert_arrays(database, write, sheet, key, false);
   Outcome outcome;
   const std::size_t step = cells_per_statement / sheet.columns.size();
   for (std::size_t row = 0; row < sheet.rows.size() && outcome.write_status == WriteStatus::written; row += step)
-    outcome = insert_values(database, write, row, std::min(row + step, sheet.rows.size()));
+    outcome = insert_values(database, write, key, row, std::min(row + step, sheet.rows.size()));
   return outcome;
 }
 
@@ -206,24 +246,26 @@ Outcome delete_windows(Postgres& database, const Write& write, const Column& key
       "DELETE FROM {} AS target USING unnest($1::text[], $2::text[], $3::text[]) AS u(w, k, q) "
       "WHERE target.{} = u.w::bigint AND target.{} {}{}",
       database.quoted_table(write.table), window_column, database.quoted(key.name),
-      with_keys ? "= " + converted(key, "u.k") : "IS NULL",
+      with_keys ? "= " + converted(key, "u.k", key.name) : "IS NULL",
       queries.front().empty() ? "" : fmt::format(" AND target.{} = u.q", query_column));
   return outcome_of(database, parameters.run(database.get(), sql));
 }
 
-bool suits_copy(const Write& write) {
-  const auto structured = [&](std::size_t i) { return write.columns[i].structured(); };
+bool suits_copy(const Write& write, const std::string& key) {
+  const auto needs_sql = [&](std::size_t i) {
+    return write.columns[i].structured() || may_lack_zone(write.columns[i], key);
+  };
   const auto& columns = write.sheet.columns;
-  return !write.sheet.uneven && !columns.empty() && std::none_of(columns.begin(), columns.end(), structured);
+  return !write.sheet.uneven && !columns.empty() && std::none_of(columns.begin(), columns.end(), needs_sql);
 }
 
 }  // namespace
 
-Outcome append_rows(Postgres& database, const Write& write, bool may_copy) {
+Outcome append_rows(Postgres& database, const Write& write, const std::string& key, bool may_copy) {
   Slice next = write.sheet.rows.empty() ? Slice::end : Slice::more;
   while (next == Slice::more) {
-    const bool copies = may_copy && suits_copy(write);
-    Outcome outcome = copies ? copy_rows(database, write, next) : insert_rows(database, write);
+    const bool copies = may_copy && suits_copy(write, key);
+    Outcome outcome = copies ? copy_rows(database, write, next) : insert_rows(database, write, key);
     if (outcome.write_status != WriteStatus::written) return outcome;
     if (!copies) next = next_slice(write);
   }
@@ -231,9 +273,9 @@ Outcome append_rows(Postgres& database, const Write& write, bool may_copy) {
 }
 
 Outcome upsert_rows(Postgres& database, const Write& write, const std::string& key) {
-  if (!write.sheet.uneven) return insert_arrays(database, write, write.sheet, key);
+  if (!write.sheet.uneven) return insert_arrays(database, write, write.sheet, key, true);
   for (const Sheet& part : split(write.sheet))
-    if (auto outcome = insert_arrays(database, write, part, key); outcome.write_status != WriteStatus::written)
+    if (auto outcome = insert_arrays(database, write, part, key, true); outcome.write_status != WriteStatus::written)
       return outcome;
   return {};
 }

@@ -8,7 +8,7 @@
 namespace edgelog::connect {
 
 // All slices, in their order. Without `may_copy` it uses INSERT only.
-Outcome append_rows(Postgres& database, const Write& write, bool may_copy);
+Outcome append_rows(Postgres& database, const Write& write, const std::string& key, bool may_copy);
 Outcome upsert_rows(Postgres& database, const Write& write, const std::string& key);
 Outcome delete_rows(Postgres& database, const Write& write, const std::string& key);
 // Deletes Write::replaced.

@@ -26,18 +26,6 @@ const char* declaration(Type type) {
   }
 }
 
-bool has_zoned_part(const Column& column) {
-  return column.type == Type::timestamptz || column.type == Type::timetz ||
-         std::ranges::any_of(column.parts, has_zoned_part);
-}
-
-// lay_out() adds the zone only to a plain timestamptz, and never to the key of a row that is deleted.
-bool needs_utc(const std::vector<Column>& columns, const std::string& key) {
-  return std::ranges::any_of(columns, [&](const Column& column) {
-    return !column.generated && has_zoned_part(column) && (column.type != Type::timestamptz || column.name == key);
-  });
-}
-
 // A duplicate of a number that the table gave itself is not the record's fault.
 Status blame_sequence(Postgres& database, const Write& write, Outcome& outcome) {
   const auto serial = database.rows(R"(SELECT attname, sequence FROM pg_index JOIN pg_class c ON c.oid = indexrelid
@@ -151,7 +139,6 @@ Result<Description> PostgresStore::describe(const std::string& table, NewTable s
     const auto traits = read_traits(database_, table);
     if (!traits) return traits.error();
     traits_[table] = *traits;
-    traits_[table].needs_utc = needs_utc(*columns, settings_.rules.key);
     auto own = read_own(table);
     if (!own) return std::move(own).error();
     return Description{std::move(*columns), std::move(*current), std::move(*own)};
@@ -299,7 +286,7 @@ Outcome PostgresStore::back(Outcome why) {
 // Moves the offsets first: their rows stay locked until the end, so a second worker waits here and then finds that it
 // is late. After that it waits only briefly for a lock: in a deadlock with the owner, we give up before PostgreSQL,
 // after a second, picks a victim.
-Outcome PostgresStore::begin(const std::string& table, const std::vector<Advance>& advances) {
+Outcome PostgresStore::begin(const std::vector<Advance>& advances) {
   std::string sql = rehearses_ ? "SAVEPOINT edgelog" : "BEGIN";
   for (const auto& [place, before, after, last] : advances)
     sql += fmt::format(
@@ -309,7 +296,7 @@ Outcome PostgresStore::begin(const std::string& table, const std::vector<Advance
         database_.literal(settings_.connector), database_.literal(place.topic), place.partition, before);
   sql += "; SET LOCAL lock_timeout = '500ms'";
   // The owner's defaults and triggers see the server's zone.
-  sql += traits_[table].needs_utc ? "; SET LOCAL TimeZone = 'UTC'" : "; SET LOCAL TimeZone TO DEFAULT";
+  sql += "; SET LOCAL TimeZone TO DEFAULT";
   if (PQsendQuery(database_.get(), sql.c_str()) == 0)
     return {WriteStatus::failed, "database: " + database_.message(nullptr)};
   std::size_t moved = 0;
@@ -351,11 +338,12 @@ Outcome PostgresStore::replace(const Write& write) {
 }
 
 Outcome PostgresStore::transact(const Write& write) {
-  Outcome outcome = begin(write.table, write.advances);
+  Outcome outcome = begin(write.advances);
   const auto good = [&] { return outcome.write_status == WriteStatus::written; };
   if (good() && !write.replaced.empty()) outcome = delete_replaced(database_, write, settings_.rules.key);
   if (good())
-    outcome = settings_.latest ? replace(write) : append_rows(database_, write, traits_[write.table].may_copy);
+    outcome = settings_.latest ? replace(write)
+                               : append_rows(database_, write, settings_.rules.key, traits_[write.table].may_copy);
   // Writing has locked the table. With outdated types, PostgreSQL may have rounded a value without an error.
   if (good()) outcome = unless_changed(write, {});
   if (good() && write.probe) return back(end("SET CONSTRAINTS ALL IMMEDIATE"));
@@ -373,9 +361,10 @@ bool PostgresStore::fails_without_fields(const Write& write, const std::string& 
     bare.columns = {write.sheet.columns[i]};
     bare.cells = {write.sheet.row(0)[i]};
   }
-  Outcome outcome = begin(write.table, {});
+  Outcome outcome = begin({});
   if (outcome.write_status == WriteStatus::written)
-    outcome = append_rows(database_, {write.table, write.columns, write.version, bare, {}, {}}, false);
+    outcome =
+        append_rows(database_, {write.table, write.columns, write.version, bare, {}, {}}, settings_.rules.key, false);
   return back(std::move(outcome)).reason == reason;
 }
 

@@ -35,7 +35,7 @@ class PostgresStore : public TableStore {
   Result<std::optional<OwnTable>> read_own(const std::string& table);
   void note_own(const std::string& table, const OwnTable& own);
   Status check_key(const std::string& table);
-  Outcome begin(const std::string& table, const std::vector<Advance>& advances);
+  Outcome begin(const std::vector<Advance>& advances);
   Status prepare_offsets();
   Status alter(const std::string& sql, std::string& state);
   Outcome transact(const Write& write);

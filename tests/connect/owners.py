@@ -158,6 +158,42 @@ def a_sink_keeps_the_servers_zone_and_its_own_times_in_utc(world: Connectors, da
     assert code == 2 and 'Europe/Berlin' in said, said
 
 
+def defaults_keep_the_servers_zone_beside_times_that_lack_one(world: Connectors, postgres: Postgres) -> None:
+    """Each table takes another statement: rows alike, rows that differ, upserts, and a time as the only zoned column."""
+    move_to_tokyo(postgres)
+    stored = "stored timestamp DEFAULT now(), zone text DEFAULT current_setting('TimeZone')"
+    zoned = 'opens timetz, moments timestamptz[], stay tstzrange'
+    postgres.sql(f"""CREATE TABLE alike (key timestamptz, {zoned}, n int, {stored});
+        CREATE TABLE uneven (key timestamptz, {zoned}, n int DEFAULT 0, {stored});
+        CREATE TABLE newest (key timestamptz PRIMARY KEY, {zoned}, n int, id serial, {stored});
+        CREATE TABLE keyed (key timestamptz, misfits jsonb, {stored})""")
+    fields = {'opens': '08:00', 'moments': ['2024-01-01 12:00'], 'stay': '[2024-01-01 12:00,)'}
+    fill(world, climate=[('2024-01-01 12:00', fields), ('2024-01-02 12:00', fields | {'n': 1})])
+    options = {'alike': {}, 'uneven': {}, 'newest': {'rows': 'latest'}, 'keyed': {'add_columns': False}}
+    worker = world.worker(''.join(sink(postgres, name=name, table=name, **more) for name, more in options.items())).start()
+    written(world, worker, **dict.fromkeys(options, 2))
+    noon = "timestamptz '2024-01-01 12:00Z'"
+    for table in options:
+        same = 'true' if table == 'keyed' else f"opens = '08:00+00' AND moments[1] = {noon} AND lower(stay) = {noon}"
+        rows = postgres.sql(f"SELECT key - {noon}, {same}, zone, stored > now()::timestamp - interval '1h' FROM {table}")
+        assert sorted(rows) == [['00:00:00', 't', 'Asia/Tokyo', 't'], ['1 day', 't', 'Asia/Tokyo', 't']], (table, rows)
+    world.produce('climate', [('2024-01-01 12:00', None), ('2024-01-02 12:00', {'n': 2})])
+    world.expect(partial(postgres.sql, 'SELECT id, n FROM newest'), [['2', '2']])
+
+
+def a_paused_server_leaves_the_originals_database_alone(world: Connectors, postgres: Postgres) -> None:
+    """A rehearsal's worker has the settings of the original, whose own worker happens to be stopped."""
+    postgres.sql('CREATE TABLE rooms (id int PRIMARY KEY); INSERT INTO rooms VALUES (1)')
+    worker = world.worker(source(postgres.url, 'rooms', table='rooms', mode='changes')).start()
+    written(world, worker, rooms=1)
+    worker.process.stop()
+    (world.folder / 'paused').touch()
+    for flag in ('--check-config', '--remove-source=rooms'):
+        code, said = worker.check(flag)
+        assert code == 1 and '--take-over' in said, said
+    assert postgres.sql('SELECT slot_name FROM pg_replication_slots') == [['edgelog_rooms']]
+
+
 def a_source_sees_what_the_owner_sees(world: Connectors, database: Database) -> None:
     """A view in the server's zone, with its times in UTC; and a user with rights on single columns."""
     move_to_tokyo(database)
@@ -284,6 +320,8 @@ ALL = [
     rows_stay_complete_while_the_owner_alters_the_table,
     an_owners_table_gets_site_device_and_time,
     a_sink_keeps_the_servers_zone_and_its_own_times_in_utc,
+    defaults_keep_the_servers_zone_beside_times_that_lack_one,
+    a_paused_server_leaves_the_originals_database_alone,
     a_source_sees_what_the_owner_sees,
     the_hour_that_occurs_twice_stays_exact,
     a_table_of_0_9_is_listed_while_it_has_its_comments,
