@@ -24,12 +24,26 @@ bool has_name_of_secret(const Path& path) {
   return speaks_of_secret(path.filename().native()) || (is_key && path.native().starts_with(settings_folder));
 }
 
-bool names_as_secret(std::string_view settings, const std::string& path) {
-  if (settings.find(path) == std::string_view::npos) return false;
-  return std::ranges::any_of(text::split(settings, '\n'), [&](std::string_view line) {
-    line = line.substr(0, line.find('#'));
-    return speaks_of_secret(text::take_until(line, '=')) && line.find(path) != std::string_view::npos;
-  });
+// The line of a settings file that names `path` as a secret's file, in full or relative to itself. Empty: none does.
+std::string line_naming_secret(const Path& file, std::string_view settings, const Path& path) {
+  if (settings.find(path.filename().native()) == std::string_view::npos) return "";
+  for (std::string& line : text::split(settings, '\n')) {
+    std::ranges::replace(line, '\'', '"');
+    const std::vector<std::string> parts = text::split(line.substr(0, line.find('#')), '"');
+    const auto names_it = [&](const std::string& part) {
+      return ("/" / file.parent_path() / part).lexically_normal() == "/" / path;
+    };
+    if (speaks_of_secret(line.substr(0, line.rfind('='))) && std::ranges::any_of(parts, names_it)) return line;
+  }
+  return "";
+}
+
+// Whether our own program admits those who show it. Any other secret is a login elsewhere.
+bool admits_callers(const Path& file, std::string_view line) {
+  if (line.find("lake_token_file") != std::string_view::npos) return false;
+  const bool serves = file.filename() == "console.toml" || file.filename() == "streams.toml";
+  return serves && (line.find("token_file") != std::string_view::npos ||
+                    line.find("proxy_secret_file") != std::string_view::npos);
 }
 
 // Nothing unless it is a regular file that was written at that time or later.
@@ -47,7 +61,7 @@ std::optional<std::string> content_since(const Path& file, WallMillis since) {
 std::vector<std::string> ServerFiles::settings_with_secret(const std::string& path) const {
   std::vector<std::string> settings;
   for (const auto& [name, entry] : entries_)
-    if (name.ends_with(".toml") && names_as_secret(entry.content, path)) settings.push_back(name);
+    if (name.ends_with(".toml") && !line_naming_secret(name, entry.content, path).empty()) settings.push_back(name);
   return settings;
 }
 
@@ -61,9 +75,10 @@ std::size_t ServerFiles::keep_later_secrets(const Path& root, WallMillis since) 
     std::optional<std::string> later = content_since(root / path, since);
     const auto has_dropped_it = [&](const std::string& file) {
       const auto present = content_since(root / file, since);
-      return present && !names_as_secret(*present, path);
+      return present && line_naming_secret(file, *present, path).empty() &&
+             admits_callers(file, line_naming_secret(file, text(file), path));
     };
-    if (path.ends_with(".token") && !settings.empty() && std::ranges::all_of(settings, has_dropped_it))
+    if (!settings.empty() && std::ranges::all_of(settings, has_dropped_it))
       later = text::hex(enrol::random_bytes(token_bytes)) + '\n';
     if (!later || *later == entry.content) continue;
     entry.content = std::move(*later);

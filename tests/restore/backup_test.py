@@ -164,6 +164,21 @@ class Backup(harness.TestCase):
             self.assertEqual(others, ['new\n', 'new\n', 'old\n'])
             self.assertNotEqual(token, 'old\n')
 
+    def test_a_secret_stays_revoked_under_any_name_and_by_a_relative_path(self):
+        etc = self.root / 'etc/edgelog'
+        files = [write_text(etc / name, 'old\n') for name in ('watch/hook', 'console/sso', 'results', 'chat.token')]
+        watch = write_text(etc / 'watch.toml', "notify = [{url_file = 'watch/hook'}, {password_file = 'chat.token'}]\n")
+        console = write_text(etc / 'console.toml', 'proxy_secret_file = "/etc/edgelog/console/sso"\n')
+        streams = write_text(etc / 'streams.toml', 'token_file = "./results"\n')
+        self.back_up()
+        files[0].write_text('new\n')
+        for settings in (watch, console, streams):
+            settings.write_text('')
+        self.restore_and_start(self.file)
+        hook, proxy, results, outside = (path.read_text() for path in files)
+        self.assertEqual((hook, outside), ('new\n', 'old\n'))
+        self.assertRegex(proxy + results, r'^([0-9a-f]{48}\n){2}$')
+
     def test_a_machine_that_has_missed_the_changes_takes_the_users_of_the_backup(self):
         self.set_user('add', 'left', 'the first password', '--role', 'reader', '--topics', 'doors')
         self.back_up()
