@@ -47,7 +47,7 @@ class LoginProof final : private LinkEvents {
     else if (next.error().code == Code::unauthenticated)
       outcome_.emplace(Error{Code::invalid, next.error().what});
     else
-      fail(next.error().what);
+      outcome_.emplace(Error{Code::unsupported, next.error().what});
   }
 
   void fail(const std::string& reason) {

@@ -1,5 +1,6 @@
 #include "ops/kafka/people.h"
 
+#include "common/sasl/scram.h"
 #include "ops/kafka/login_proof.h"
 #include "ops/kafka/users.h"
 
@@ -24,11 +25,28 @@ Result<std::string> log_in_as(const ClusterOptions& personal) {
   return failure;
 }
 
+// PLAIN shows no salt, so a user with a stored password also logs in by SCRAM. The salt stays empty if that is refused,
+// since Apache Kafka may offer only PLAIN, which has passwords of its own there.
+Result<std::string> salt_by_scram(ClusterOptions personal, const User& user) {
+  const auto scram = user.mechanisms.empty() ? std::nullopt : sasl::scram_numbered(*user.mechanisms.begin());
+  if (!scram) return std::string();
+  personal.security.login->mechanism = sasl::name_of(*scram);
+  auto salt = log_in_as(personal);
+  return salt || salt.error().code == Code::timeout ? salt : std::string();
+}
+
 // The superuser has no stored rights. On Apache Kafka, a user of this name may be an ordinary one.
 Result<bool> is_superuser(const ClusterOptions& personal) {
   Cluster own(personal);
   TRY(own.refresh());
   return static_cast<bool>(read_user(own, "admin"));
+}
+
+Result<Person> person_of(const std::string& name, const User& user, const std::string& salt) {
+  if (auto scope = scope_of(user.rights)) return Person{name, std::move(scope), false, false, salt};
+  const bool administers = is_administrator(user.rights);
+  if (!administers && !is_auditor(user.rights)) return no_console_role();
+  return Person{name, std::nullopt, administers, true, salt};
 }
 
 }  // namespace
@@ -48,8 +66,7 @@ Result<Person> identify_person(const ClusterOptions& console, const std::string&
   };
   if (!is_plain(name) || !is_plain(password.value_or("none"))) return wrong_login();
   if (name == "*" || name == "ANONYMOUS" || (name == "admin" && !password)) return no_console_role();
-  const auto salt =
-      password ? log_in_as(options_with_login(console, name, *password)) : Result<std::string>(std::string());
+  auto salt = password ? log_in_as(options_with_login(console, name, *password)) : Result<std::string>(std::string());
   TRY(salt);
   if (name == "admin" && password) {
     const auto superuser = is_superuser(options_with_login(console, name, *password));
@@ -61,10 +78,9 @@ Result<Person> identify_person(const ClusterOptions& console, const std::string&
   TRY(cluster.refresh(watch_topic));
   const auto user = read_user(cluster, name);
   if (!user) return user.error();
-  if (auto scope = scope_of(user->rights)) return Person{name, std::move(scope), false, false, *salt};
-  const bool administers = is_administrator(user->rights);
-  if (!administers && !is_auditor(user->rights)) return no_console_role();
-  return Person{name, std::nullopt, administers, true, *salt};
+  if (password && salt->empty()) salt = salt_by_scram(options_with_login(console, name, *password), *user);
+  TRY(salt);
+  return person_of(name, *user, *salt);
 }
 
 }  // namespace edgelog::ops

@@ -4,6 +4,8 @@ import csv
 import io
 import json
 import unittest
+from functools import partial
+from unittest import mock
 
 import pytest
 from procs import write_text
@@ -274,6 +276,27 @@ class Logins(unittest.TestCase):
         sign_in()
         until(lambda: estate.request('/api/v1/sites', bearer(token))[0] == 401, 'the session has ended')
         estate.api('sites', 'returns')
+
+    def test_that_holds_for_a_console_that_logs_in_by_plain(self):
+        if not estate.ours:
+            self.skipTest("Apache Kafka's PLAIN knows no user that is added later")
+        with mock.patch.object(estate.log, 'mechanism', 'PLAIN'):
+            estate.add_user('plain', 'console', '--topics', '*')
+            console = estate.start_console(BASE + 805, '--logins', '--sessions', estate.folder / 'plain', user='plain')
+
+        def sign_in():
+            estate.add_user('phone', 'viewer', '--sites', 'north', '--topics', '*')
+            body = json.dumps({'user': 'phone', 'password': password_of('phone'), 'stay': True}).encode()
+            ask = partial(estate.request, '/api/v1/login', {'Content-Type': 'application/json'}, body, console)
+            return until(lambda: json.loads(ask()[1]).get('token'), 'a login')
+
+        token = sign_in()
+        self.assertEqual(estate.request('/api/v1/sites', bearer(token), console=console)[0], 200)
+        console.stop()
+        estate.edgelog('user', 'remove', 'phone', '--yes')
+        console.start()
+        sign_in()
+        self.assertEqual(estate.request('/api/v1/sites', bearer(token), console=console)[0], 401)
 
     def test_the_shared_tokens_keep_working(self):
         self.assertTrue(events_of(bearer(EVENTS_TOKEN), 'doors'))
