@@ -1,11 +1,14 @@
 // The thread that keeps the faults and the alarms, and has their messages sent.
 #include <fmt/core.h>
 
+#include <array>
 #include <thread>
 
 #include "common/base/log.h"
 #include "common/worker/pause.h"
 #include "ops/kafka/compaction.h"
+#include "ops/kafka/undone.h"
+#include "ops/model/announcements.h"
 #include "ops/model/document.h"
 #include "ops/model/format.h"
 #include "ops/model/loss_alerts.h"
@@ -18,6 +21,10 @@ namespace {
 using Channel = Dispatcher::Channel;
 
 constexpr Duration turn_period = milliseconds(200), metadata_period = milliseconds(500), chores_period = seconds(1);
+
+// What people have set is stored only in these.
+constexpr std::array settings_topics{alerts_topic,  devices_topic,   watch_topic,        undone_topic,
+                                     workers_topic, "edgelog.sites", "edgelog.pipeline", "edgelog.connect.erasures"};
 
 // What this instance holds during one term.
 struct Term {
@@ -111,7 +118,7 @@ class Alerting {
     if (io::boottime_now() < compaction_due_) return;
     compaction_due_ = io::boottime_now() + seconds(60);
     std::string problem;
-    for (const char* topic : {alerts_topic, devices_topic, watch_topic}) {
+    for (const char* topic : settings_topics) {
       const Status kept = keep_settings(cluster_, topic);
       if (!kept && kept.error().code == Code::timeout) return;
       if (!kept && problem.empty()) problem = kept.error().what;

@@ -184,7 +184,26 @@ std::string url_with_greeting(const Destination& d) {
 struct MailManner {
   bool password_logins = true;  // Exchange also offers Kerberos, which libcurl prefers although it has no ticket
   bool tls_on_loopback = false;
+  Duration timeout = Transfer::usual_timeout;  // until the server has the mail
 };
+
+// Some servers pause before their greeting, to deter spam or for a name server. The first try is short all the same,
+// because a dead connection looks alike.
+constexpr Duration slow_greeting_timeout = seconds(120);
+
+// Nothing if no other manner can help after this failure.
+std::optional<MailManner> next_manner(MailManner manner, const Destination& d, const Transfer& failed, bool is_local) {
+  constexpr int must_start_tls = 530;
+  if (is_local && failed.status() == must_start_tls && d.url.starts_with("smtp:")) manner.tls_on_loopback = true;
+  // No password was tried, so the server offers only other logins, such as NTLM.
+  else if (manner.password_logins && d.token_command.empty() && failed.login_failed() && failed.mail_refusal().empty())
+    manner.password_logins = false;
+  else if (failed.was_too_slow() && manner.timeout < slow_greeting_timeout)
+    manner.timeout = slow_greeting_timeout;
+  else
+    return std::nullopt;
+  return manner;
+}
 
 Delivery send_mail(const Destination& d, const Message& message, const std::function<void()>& handed_over,
                    MailManner manner = {}) {
@@ -192,7 +211,7 @@ Delivery send_mail(const Destination& d, const Message& message, const std::func
   constexpr auto allow_failing_recipients = static_cast<CURLoption>(CURLOPTTYPE_LONG + 290);
   RecipientAnswers answers(d);
   const std::string mail = mail_text(message, d.from, d.to);
-  Transfer transfer(url_with_greeting(d), d.ca_file);
+  Transfer transfer(url_with_greeting(d), d.ca_file, manner.timeout);
   MailUpload upload{mail, transfer, handed_over};
   const bool local = text::is_loopback(d.host) && d.ca_file.empty() && !manner.tls_on_loopback;
   const long tls = local ? CURLUSESSL_NONE : d.password.empty() && d.ca_file.empty() ? CURLUSESSL_TRY : CURLUSESSL_ALL;
@@ -216,12 +235,8 @@ Delivery send_mail(const Destination& d, const Message& message, const std::func
   transfer.set(CURLOPT_VERBOSE, 1L);
   std::optional<Refusal> refusal = transfer.perform();
   if (!refusal) return answers.delivery();
-  constexpr int must_start_tls = 530;
-  if (local && transfer.status() == must_start_tls && d.url.starts_with("smtp:"))
-    return send_mail(d, message, handed_over, {manner.password_logins, true});
-  // No password was tried, so the server offers only other logins, such as NTLM.
-  if (manner.password_logins && !by_token && transfer.login_failed() && transfer.mail_refusal().empty())
-    return send_mail(d, message, handed_over, {false, manner.tls_on_loopback});
+  if (const auto next = next_manner(manner, d, transfer, local); next && !answers.sent_content())
+    return send_mail(d, message, handed_over, *next);
   if (transfer.login_failed()) refusal->what += login_advice(d, transfer.mail_refusal());
   // 552 is about the size, which a server may also refuse when it is announced.
   if (transfer.status() == 552 || (answers.sent_content() && transfer.mail_refusal().starts_with('5')))

@@ -34,8 +34,8 @@ struct Delivery {
   std::optional<Refusal> refusal = {};    // nobody has got it
 };
 
-// Both wait for at most 20 seconds, and a token_command for 30 more. Once a mail server has the whole mail,
-// `handed_over` is called, and the server has ten minutes to answer.
+// Both wait for at most 20 seconds, and a token_command for 30 more. A mail server that is slower gets a second
+// connection, and two minutes. Once it has the whole mail, `handed_over` is called, and it has ten minutes to answer.
 Delivery deliver(
     const Destination& destination, const Message& message, const std::function<void()>& handed_over = [] {});
 Status ping(const std::string& url);

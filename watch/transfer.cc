@@ -13,7 +13,7 @@ namespace {
 constexpr long mail_answer_seconds = 600;
 }  // namespace
 
-Transfer::Transfer(const std::string& url, const std::string& ca_file) {
+Transfer::Transfer(const std::string& url, const std::string& ca_file, Duration timeout) : timeout_(timeout) {
   reset({.url = url, .user_agent = "edgelog-watch", .ca_file = ca_file});
   // libcurl's own timeout cannot change during a transfer.
   set(CURLOPT_CONNECTTIMEOUT_MS, static_cast<long>(to_millis(timeout_)));
@@ -35,6 +35,12 @@ void Transfer::await_slow_answer() {
 int Transfer::check_deadline(void* transfer, curl_off_t, curl_off_t, curl_off_t, curl_off_t) {
   const auto& self = *static_cast<const Transfer*>(transfer);
   return io::boottime_now() >= self.began_ + self.timeout_ ? 1 : 0;
+}
+
+bool Transfer::was_too_slow() const {
+  curl_off_t connected_after_us = 0;
+  curl_easy_getinfo(get(), CURLINFO_CONNECT_TIME_T, &connected_after_us);
+  return connected_after_us > 0 && (code_ == CURLE_OPERATION_TIMEDOUT || code_ == CURLE_ABORTED_BY_CALLBACK);
 }
 
 // Otherwise libcurl waits once more, for the answer to QUIT.

@@ -10,13 +10,17 @@ namespace edgelog::ops::watch {
 
 class Transfer : public curl::Handle {
  public:
-  Transfer(const std::string& url, const std::string& ca_file);
+  static constexpr Duration usual_timeout = seconds(20);
+
+  Transfer(const std::string& url, const std::string& ca_file, Duration timeout = usual_timeout);
 
   // Call it once a mail server has the whole mail. The server then has ten minutes to answer (RFC 5321, 4.5.3.2.6).
   void await_slow_answer();
-  // Waits for at most 20 seconds otherwise. Returns nothing if the other side has taken it.
+  // Waits for at most `timeout` otherwise. Returns nothing if the other side has taken it.
   std::optional<Refusal> perform(std::int64_t retry_unit_ms = 1000);
 
+  // The other side took the connection, but did not finish in time.
+  bool was_too_slow() const;
   bool login_failed() const { return code_ == CURLE_LOGIN_DENIED; }
   // What a mail server has said against it; empty: nothing.
   const std::string& mail_refusal() const { return refusal_.text; }
@@ -38,7 +42,7 @@ class Transfer : public curl::Handle {
   MailRefusal refusal_;
   std::string answer_, secret_;
   CURLcode code_ = CURLE_OK;
-  Duration timeout_ = seconds(20);
+  Duration timeout_;
   Instant began_{};
 };
 

@@ -47,7 +47,7 @@ class MailServer:
                     success=(given[-1].login.decode(), given[-1].password.decode()) == login, handled=False
                 ),
             }
-        self.exchange, self.login, self.unwanted = exchange, login, None
+        self.exchange, self.login, self.unwanted, self.greets_after = exchange, login, None, 0
         self.answers, self.answer = threading.Event(), '250 OK'  # While that is clear, it keeps mails unconfirmed.
         self.answers.set()
         self.controller = Controller(
@@ -63,6 +63,7 @@ class MailServer:
 
     async def handle_EHLO(self, _server, session, _envelope, hostname, responses):
         session.host_name = hostname
+        await asyncio.sleep(self.greets_after)
         return ['250-AUTH GSSAPI NTLM LOGIN' if self.exchange and line.startswith('250-AUTH') else line for line in responses]
 
     async def auth_XOAUTH2(self, server, words):

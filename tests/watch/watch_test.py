@@ -286,6 +286,15 @@ class Destinations(Case):
         self.assertEqual([self.mentions(mail, name) for name in ('ams', 'rot')], [1, 1])
         self.assertNotIn('cannot send', watch.log.read_text())
 
+    @pytest.mark.full
+    def test_a_mail_server_that_is_slow_to_greet_gets_the_mail(self):
+        mail, sites = self.enterContext(MailServer()), self.enterContext(Sites('late'))
+        mail.greets_after = 22  # longer than the first try waits
+        watch = self.watch(mail.notify_table())
+        sites.beat(online=False)
+        mail.wait_for(1)
+        self.assertNotIn('cannot send', watch.log.read_text())
+
     def test_an_unconfirmed_mail_delays_no_other_and_is_sent_again(self):
         mail, watch = self.begin_slow_mails()
         mail.answer = '451 4.3.0 Try again'
@@ -295,10 +304,13 @@ class Destinations(Case):
         until(lambda: min(self.mentions(mail, name) for name in ('ams', 'rot')) > 1, 'both are repeated')
 
     def test_a_topic_of_settings_that_is_not_compacted_is_mended(self):
-        world.run('topic', 'create', 'edgelog.devices', '--partitions', 1, '--if-absent')
-        world.run('topic', 'set', 'edgelog.devices', 'cleanup.policy=delete', '--yes')
+        topics = [f'edgelog.{name}' for name in ('devices', 'undone', 'sites', 'pipeline', 'workers', 'connect.erasures')]
+        for topic in topics:
+            world.run('topic', 'create', topic, '--partitions', 1, '--if-absent')
+            world.run('topic', 'set', topic, 'cleanup.policy=delete', '--yes')
         self.watch()
-        until(lambda: '"compact"' in world.run('topic', 'describe', 'edgelog.devices', '--json').stdout, 'it is compacted')
+        for topic in topics:
+            until(lambda topic=topic: '"compact"' in world.run('topic', 'describe', topic, '--json').stdout, f'{topic} is mended')
 
     def test_a_closed_mailbox_silences_no_other_and_is_shown(self):
         mail, sites = self.enterContext(MailServer()), self.enterContext(Sites('far'))
