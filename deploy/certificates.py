@@ -186,10 +186,15 @@ def make_server(folder: Path, hosts: list[str], days: int = DAYS) -> Path:
 def make_console(folder: Path) -> Path:
     """A certificate for browsers, with the names of the server's. After a change of the CA it gets a new key too."""
     certificate, names = folder / 'console.pem', _names_in(folder / 'server.pem')
-    verify = ['openssl', 'verify', '-no_check_time', '-no-CApath', '-CAfile', str(folder / 'ca.pem'), str(certificate)]
-    if subprocess.run(verify, capture_output=True, check=False).returncode:
+
+    def verifies(*flags: str) -> bool:
+        command = ['openssl', 'verify', *flags, '-no-CApath', '-CAfile', str(folder / 'ca.pem'), str(certificate)]
+        return subprocess.run(command, capture_output=True, check=False).returncode == 0
+
+    if not verifies('-no_check_time'):
         _new_key(folder / 'console.key')
-    elif _is_good(certificate) and _names_in(certificate) == names:
+    # One that was issued while the clock was ahead is not valid yet.
+    elif verifies() and _is_good(certificate) and _names_in(certificate) == names:
         return certificate
     certificate.unlink(missing_ok=True)  # Firefox refuses a second certificate with the same serial number.
     _issue(folder, 'console', 'edgelog console', usage='serverAuth', names=names, days=CONSOLE_DAYS)

@@ -6,6 +6,7 @@ from unittest import mock
 
 import certificates
 
+from tests.compat.secured import Authority
 from tests.support import harness
 
 
@@ -48,3 +49,15 @@ class Console(harness.TestCase):
         (self.folder / 'ca.pem').unlink()
         certificates.make_ca(self.folder)
         self.assertNotEqual(made()[1], key)
+
+    def test_one_that_was_issued_while_the_clock_was_ahead_is_replaced(self):
+        authority = Authority(self.folder)
+        certificates.make_server(self.folder, ['localhost'])
+        certificate = certificates.make_console(self.folder)
+        authority.request('console', '-addext', 'subjectAltName=DNS:localhost', '-out', 'console.csr')
+        dates = '-startdate', '20980101000000Z', '-enddate', '20990101000000Z'
+        signing = '-config', 'signing.cnf', '-cert', 'ca.pem', '-keyfile', 'ca.key'
+        authority.openssl('ca', '-batch', '-notext', *signing, *dates, '-in', 'console.csr', '-out', certificate)
+        certificates.make_console(self.folder)
+        verified = subprocess.run(['openssl', 'verify', '-CAfile', authority.file, certificate], capture_output=True, check=False)
+        self.assertEqual(verified.returncode, 0, verified.stderr)
