@@ -4,26 +4,23 @@ import contextlib
 import http.client
 import json
 import re
+import sqlite3
 import struct
 import subprocess
+from functools import partial
 from pathlib import Path
 
 import pytest
-from procs import get, wait_until, write_text
+from confluent_kafka import Producer
+from procs import Stack, get, wait_until, write_text
 
 from tests.compat.raw import Closed, Connection
 from tests.support import harness
+from tests.support.installation import free_base_port
 
 MIB = 1 << 20
 CPU_SECONDS, SERVICE_PEAK_BYTES = 60, 200 * MIB
 GROUP_MAX_SIZE_REACHED = 81
-# These need a database, a browser, a hub or a gateway, so a test of that part exceeds them.
-ELSEWHERE = {
-    'entities of [a hub](../connect/hubs.md)': ('unit/edge-agent/adapters/hubs_test.cc', 'AnnouncementsAreLimited'),
-    'waiting at the server': ('unit/gateway/core/commands_test.cc', 'waiting_bytes_max'),
-    "an event's value": ('console/api_test.py', "'truncated'"),
-    'a row that a source compares': ('connect/owners.py', 'one_record_or_row_cannot_take_everything'),
-}
 CASES = {}
 
 
@@ -35,9 +32,7 @@ def exceeds(what):
 def test_each_limit_of_size_or_nesting_has_a_case():
     rows = [line.split('|') for line in (harness.ROOT / 'docs/reference/limits.md').read_text().splitlines() if line[:1] == '|']
     sizes = [row[2].strip() for row in rows if re.search(r'[KMG]iB|\d bytes|levels', row[3])]
-    assert [what for what in sizes if not what.startswith((*CASES, *ELSEWHERE))] == []
-    for file, words in ELSEWHERE.values():
-        assert words in (harness.ROOT / 'tests' / file).read_text(), file
+    assert [what for what in sizes if not what.startswith(tuple(CASES))] == []
 
 
 class Limits(harness.TestCase):
@@ -55,19 +50,22 @@ class Limits(harness.TestCase):
         self.assertRegex((done.stdout + done.stderr)[:10_000], reason)
 
     def serve(self, program, *words, page='--admin'):
-        """The service must still answer when the test ends, and must never have grown large."""
         address = f'127.0.0.1:{harness.free_port()}'
         process = self.start(program, *self.capped(program, *words, page, address))
         url = f'http://{address}/{"healthz" if program == "edgelog-agent" else "readyz"}'  # The agent has no uplink.
         wait_until(lambda: get(url)[0] == 200, f'{program} runs', 120, [process])
+        self.watch_memory(process, url)
+        return address
+
+    def watch_memory(self, process, url):
+        """The service must still answer when the test ends, and must never have grown large."""
 
         def check():
             self.assertEqual(get(url)[0], 200, process.tail())
             peak = int(re.search(r'VmHWM:\s+(\d+)', Path(f'/proc/{process.pid}/status').read_text())[1]) << 10
-            self.assertTrue(peak < SERVICE_PEAK_BYTES or not self.is_plain, f'{program} took {peak // MIB} MiB')
+            self.assertTrue(peak < SERVICE_PEAK_BYTES or not self.is_plain, f'{url} took {peak // MIB} MiB')
 
         self.addCleanup(check)
-        return address
 
     def broker(self, *flags):
         self.port = harness.free_port()
@@ -126,6 +124,47 @@ class Limits(harness.TestCase):
         form = '&'.join(f'f{n}=1' for n in range(100_000))
         self.assertIn('1024 fields', self.post(listen, path, form, 'application/x-www-form-urlencoded')[1])
 
+    @exceeds('entities of [a hub]')
+    def test_a_hubs_entities(self):
+        for devices, payload_bytes in (26, 1), (10, 2000):  # too many, and too large
+            entities = {str(n): {'p': 'binary_sensor', 'name': 'a'} for n in range(400)}
+            config = json.dumps({'stat_t': 'x', 'pl_on': 'a' * payload_bytes, 'cmps': entities})
+            lines = ''.join(f'homeassistant/device/d{n}/config {config}\n' for n in range(devices))
+            command = self.capped('edgelog-agent', 'try', '--mapping', 'homeassistant')
+            done = subprocess.run(command, input=lines, capture_output=True, text=True, timeout=300, check=False)
+            self.assertEqual(re.findall(r'device/d(\d+) \(the input has reached its limit', done.stderr), [str(devices - 1)])
+
+    @pytest.mark.full
+    @exceeds('waiting at the server')
+    def test_waiting_commands(self):
+        """No site has more than its own 1,000."""
+        brokers, self.data_bytes = self.broker(), 2048 * MIB
+        self.call('edgelog', 'topic', 'create', 'setpoints', '--commands', '12h', *brokers)
+        stack = self.enterContext(Stack(self.bin, self.folder, free_base_port(), ['ams'], ['*'], brokers[1]))
+        [gateway] = stack.gateways
+        gateway.command = self.capped('edgelog-gateway', *gateway.command[1:])
+        stack.start(120)
+        self.watch_memory(gateway, f'{stack.admins()[0]}/healthz')
+        producer = Producer({'bootstrap.servers': brokers[1], 'compression.type': 'lz4'})
+        for n in range(28_000):
+            producer.produce('setpoints', json.dumps({'n': n, 'text': 'x' * 2000}), f's{n % 100}/valve')
+        self.assertEqual(producer.flush(120), 0)
+        outcomes = 'edgelog', 'consume', 'edgelog.outcomes', *brokers
+        harness.until(lambda: 'too many commands wait' in self.call(*outcomes).stdout, 'the oldest get an outcome', pause=1)
+
+    @exceeds('a row that a source compares')
+    def test_a_sources_row(self):
+        brokers, self.data_bytes = self.broker(), 2048 * MIB
+        with contextlib.closing(sqlite3.connect(self.folder / 'rooms.db')) as file:
+            file.executescript(
+                f'CREATE TABLE rooms (id PRIMARY KEY, a); INSERT INTO rooms VALUES (1, zeroblob({50 * MIB})), (2, 0)'
+            )
+        source = f'[source.rooms]\ndatabase = "sqlite:{self.folder}/rooms.db"\ntable = "rooms"\nevery = "1h"\n'
+        self.serve('edgelog-connect', '--config', write_text(self.folder / 'connect.toml', source), *brokers)
+        for topic, text in ('edgelog.connect.dead-letters', '16 MiB'), ('rooms', '"id":2'):
+            read = partial(self.call, 'edgelog', 'consume', topic, '--json', *brokers)
+            harness.until(lambda read=read, text=text: text in read().stdout, f'{topic} has {text}')
+
     @exceeds('a TOML file')
     @exceeds('its nesting')
     def test_toml(self):
@@ -173,9 +212,15 @@ class Limits(harness.TestCase):
             self.refused(reason, 'edgelog', 'query', f'SELECT {nested} FROM doors', *brokers)
 
     @exceeds("a request's body")
+    @exceeds("an event's value")
     def test_the_console(self):
         self.data_bytes = 8192 * MIB  # for the stacks of its threads
-        console = self.serve('edgelog', 'console', *self.broker(), page='--listen')
+        brokers = self.broker()
+        self.call('edgelog', 'topic', 'create', 'doors', *brokers)
+        self.call('edgelog', 'produce', 'doors', *brokers, stdin='x' * 900_000 + '\n')
+        console = self.serve('edgelog', 'console', *brokers, page='--listen')
+        [event] = json.loads(get(f'http://{console}/api/v1/topics/doors/messages', 120)[1])['messages']
+        self.assertEqual((len(event['value']), 'truncated' in event), (16 << 10, True))
         self.assertEqual(self.post(console, '/api/v1/login', bytes(65 << 10))[0], 413)
 
     @exceeds('a Kafka request')
