@@ -74,8 +74,8 @@ int main(int argc, char** argv) {
   if (argc > 1 && std::string_view(argv[1]) == "chain") return streams::chain_command(argc - 1, argv + 1);
   if (argc > 1 && std::string_view(argv[1]) == "reload") return streams::reload_command(argc - 1, argv + 1);
   streams::StreamsConfig config;
-  if (const auto code = streams::read_config(argc, argv, config)) return *code;
   worker::watch_for_pause(argc, argv);
+  if (const auto code = streams::read_config(argc, argv, config)) return *code;
   const Status status = serve(config);
   if (!status) LOG(error, "{}", status.error().what);
   return status ? EXIT_SUCCESS : EXIT_FAILURE;

@@ -12,7 +12,9 @@
 #include "cli/commands/lake_choice.h"
 #include "cli/lake/files.h"
 #include "common/io/descriptor.h"
+#include "common/io/files.h"
 #include "common/io/process.h"
+#include "common/worker/pause.h"
 #include "lake/rescue/copy.h"
 #include "lake/rescue/repair.h"
 #include "lake/tables/records.h"
@@ -35,6 +37,14 @@ bucket::Settings destination_settings(const Call& call, const bucket::Settings& 
           call.text("credentials-file", settings.credentials_file),
           call.text("ca-file", settings.ca_file),
           call.text("credentials-command", settings.credentials_command)};
+}
+
+// A rehearsal has the keys of the original's buckets.
+Status check_may_write(const Call& call, const bucket::Settings& store) {
+  const std::filesystem::path settings = call.text("worker-config", default_connect_settings);
+  if (!bucket::is_s3(store) || !io::file_exists(settings.parent_path() / worker::pause_file)) return Ok{};
+  return Error{Code::locked, fmt::format("{} may belong to the original server, and this one is {}", store.url,
+                                         worker::pause_reason)};
 }
 
 // Links and mounts can give a folder a second name.
@@ -109,6 +119,8 @@ std::string repair_findings(const std::string& table, const lake::RepairPlan& pl
 Status lake_copy(Call& call) {
   const auto settings = chosen_lake(call);
   if (!settings) return settings.error();
+  TRY(check_may_write(call, settings->store));  // It notes the copy there.
+  TRY(check_may_write(call, {call.words.at(0)}));
   // Two copies to one place would delete each other's new files.
   const io::OwnedDescriptor lock(
       ::open(call.text("worker-config", default_connect_settings).c_str(), O_RDONLY | O_CLOEXEC));
@@ -148,6 +160,7 @@ Status lake_repair(Call& call) {
   constexpr int attempts_max = 10;
   const auto settings = chosen_lake(call);
   if (!settings) return settings.error();
+  if (!call.has("dry-run")) TRY(check_may_write(call, settings->store));
   const auto store = open_store(settings->store);
   if (!store) return store.error();
   const std::string& table = call.words.at(0);

@@ -8,6 +8,7 @@
 #include "common/bucket/transport.h"
 #include "common/curl/handle.h"
 #include "common/json/object.h"
+#include "common/net/rehearsal.h"
 #include "common/text/base64.h"
 #include "common/text/host.h"
 #include "common/text/numbers.h"
@@ -100,6 +101,14 @@ bool is_host_of_broker(const Cluster& cluster, const std::string& host) {
   });
 }
 
+// A rehearsal would otherwise show the original's history as its own. Its own catalog is paused.
+Status check_not_original(const std::string& url) {
+  std::string host = curl::url_part(url, CURLUPART_HOST);
+  std::erase_if(host, [](char c) { return c == '[' || c == ']'; });
+  if (io::restored_host(host) == io::RestoredHost::none) return Ok{};
+  return Error{Code::locked, "the lake's catalog at " + io::refusal_in_rehearsal(host)};
+}
+
 // An announcement vouches for nothing. The brokers' addresses do, and their CA, against which HTTPS is checked.
 Status check_announced(const Cluster& cluster, const std::string& url) {
   const bool is_encrypted = url.starts_with("https://");
@@ -153,7 +162,8 @@ Result<Opened> open_at_trusted(const Cluster& cluster, const std::string& lake, 
 
   std::optional<Error> first_error;
   for (const std::string& url : tried) {
-    const Status allowed = url == trusted ? Ok{} : check_announced(cluster, url);
+    Status allowed = check_not_original(url);
+    if (allowed && url != trusted) allowed = check_announced(cluster, url);
     auto opened = allowed ? open_at(url) : allowed.error();
     if (opened) return opened;
     if (!first_error) first_error = opened.error();

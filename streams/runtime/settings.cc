@@ -6,6 +6,7 @@
 #include <algorithm>
 
 #include "common/config/settings.h"
+#include "common/worker/pause.h"
 #include "ops/adapters/worker_announcer.h"
 #include "ops/pipeline/subscription.h"
 #include "streams/runtime/catalog.h"
@@ -68,7 +69,10 @@ Status check_queries(const std::vector<std::string>& files, const KafkaSettings&
   const std::vector<Result<Query>> queries = read_queries(files, {}, links);
   for (const Result<Query>& query : queries)
     if (const Status status = check_query(query); !status) errors.push_back(status.error().what);
-  if (const Status status = errors.empty() ? check_topics(queries, kafka, errors) : Ok{}; !status)
+  if (worker::is_paused())  // A rehearsal's settings name the original's brokers.
+    fmt::print(stderr, "edgelog-streams: warning: the topics were not checked: this server is {}\n",
+               worker::pause_reason);
+  else if (const Status status = errors.empty() ? check_topics(queries, kafka, errors) : Ok{}; !status)
     fmt::print(
         stderr,
         "edgelog-streams: warning: the topics were not checked: {}; pass --brokers and --kafka-config, or --config\n",
