@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "cli/erase/sinks.h"
 #include "cli/import/undo_rights.h"
 #include "lake/requests/request.h"
 #include "ops/model/watched.h"
@@ -24,7 +25,8 @@ bool reaches_requests(const Rights& rights, Operation operation) {
 bool needs_request_denial(const Rights& rights) {
   return reaches_requests(rights, Operation::read) && !reaches_requests(rights, Operation::write) &&
          !rights.contains({Resource::topic, lake::erasures_topic, false, Operation::read}) &&
-         !rights.contains({Resource::topic, watch_topic, false, Operation::write}) && !is_administrator(rights);
+         !rights.contains({Resource::topic, watch_topic, false, Operation::write}) && !is_administrator(rights) &&
+         !is_sink_login(rights);
 }
 
 }  // namespace
@@ -46,6 +48,7 @@ Status prepare_logins(Cluster& cluster) {
   TRY(is_controlled);
   if (!*is_controlled) return Ok{};
   TRY(importing::grant_undone_rights(cluster));
+  TRY(let_sinks_read_requests(cluster));
   const auto users = read_users(cluster);
   TRY(users);
   for (const auto& [name, user] : *users) {

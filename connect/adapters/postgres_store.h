@@ -11,7 +11,7 @@
 
 namespace edgelog::connect {
 
-class PostgresStore : public TableStore {
+class PostgresStore : public TableStore, public StoredRows {
  public:
   using Settings = StoreSettings;
   PostgresStore(PostgresSettings database, Settings settings);
@@ -29,6 +29,13 @@ class PostgresStore : public TableStore {
   Outcome read_times(const TimesQuestion& question, StoredTimes& times) override;
   bool takes_slices() const override { return !settings_.latest; }
   void rehearse() override { rehearses_ = true; }
+  StoredRows* stored_rows() override { return this; }
+
+  Result<bool> has_table(const std::string& table) override;
+  Status scan(const std::string& table, const std::vector<Column>& columns, const Visit& visit) override;
+  Result<std::int64_t> erase_rows(const std::string& table, const std::vector<Column>& columns,
+                                  std::span<const std::string> fingerprints) override;
+  std::string files_step(const std::string& table) const override;
 
  private:
   Status create(const std::string& table, NewTable shape);

@@ -9,7 +9,7 @@
 
 namespace edgelog::connect {
 
-class SqliteStore : public TableStore {
+class SqliteStore : public TableStore, public StoredRows {
  public:
   using Settings = StoreSettings;
   SqliteStore(std::string path, Settings settings);
@@ -26,6 +26,14 @@ class SqliteStore : public TableStore {
   Outcome write(const Write& write) override;
   Outcome read_times(const TimesQuestion& question, StoredTimes& times) override;
   void rehearse() override { rehearses_ = true; }
+  StoredRows* stored_rows() override { return this; }
+
+  Result<bool> has_table(const std::string& table) override;
+  Status scan(const std::string& table, const std::vector<Column>& columns, const Visit& visit) override;
+  Result<std::int64_t> erase_rows(const std::string& table, const std::vector<Column>& columns,
+                                  std::span<const std::string> fingerprints) override;
+  Status drop_deleted_bytes() override;
+  std::string files_step(const std::string& table) const override;
 
  private:
   Status create(const std::string& table, NewTable shape);

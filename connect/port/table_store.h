@@ -16,6 +16,7 @@
 #include "connect/core/row.h"
 #include "connect/core/sheet.h"
 #include "connect/port/log.h"
+#include "connect/port/stored_rows.h"
 
 namespace edgelog::connect {
 
@@ -108,6 +109,14 @@ struct Write {
 // With rows = "latest", it is true where `event_time` is a guess. A table gets it with the first such row.
 inline constexpr const char* uncertain_column = "edgelog_uncertain";
 
+// It names the import of a row, so that an undo finds it. A table that a sink has created gets it with the first one.
+inline constexpr const char* import_column = "edgelog_import";
+
+// A word of Stored::last_record, with a leading space. By it an erasure knows which topics share a table.
+std::string table_word(const std::string& table, const TableRules& rules);
+// A cell in ISO 8601 or milliseconds.
+std::optional<std::int64_t> stored_time(std::string_view written);
+
 // Asks a table with one row for each key, and with the column `event_time`, when its rows happened.
 struct TimesQuestion {
   std::string table;
@@ -168,6 +177,8 @@ class TableStore {
   virtual Outcome write(const Write& write) = 0;
   // Its outcome is WriteStatus::written if it has filled in `times`.
   virtual Outcome read_times(const TimesQuestion& question, StoredTimes& times) = 0;
+  // Null only in a trial.
+  virtual StoredRows* stored_rows() = 0;
   // Whether write() knows Write::next_slice.
   virtual bool takes_slices() const { return false; }
   // From connect() on, nothing that it does outlasts disconnect().

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <unordered_map>
 
+#include "common/json/writer.h"
 #include "common/text/event_columns.h"
 #include "common/text/history.h"
 #include "connect/core/event_columns.h"
@@ -52,6 +53,10 @@ Row* Batch::add_row(const Record& record, Text key, Text value) {
       const std::string_view window = queries_.emplace_back(std::to_string(result->window_ms));
       row.fields.push_back({window_column, {Json::number, window, window}});
     }
+  }
+  if (rules_->names_imports && text::is_history(reader_, record)) {
+    const std::string_view id = queries_.emplace_back(reader_.header(record, text::import_header));
+    row.fields.push_back({import_column, {Json::string, id, queries_.emplace_back(json::quoted(id))}});
   }
   row.key = key;
   row.at_ms = record.at_ms;

@@ -43,7 +43,7 @@ class Batch {
   Envelope envelope_;
   std::vector<Row> rows_;            // may have more than count_, kept for their memory
   bool names_queries_ = false;       // the table has query_column
-  std::deque<std::string> queries_;  // its cells
+  std::deque<std::string> queries_;  // its cells, and those of import_column
   bool marks_guesses_ = false;       // in uncertain_column
   std::size_t count_ = 0;
   const Record* sample_ = nullptr;

@@ -22,10 +22,11 @@ std::int64_t offset_in(const std::string& last_record) { return text::number_in<
 
 }  // namespace
 
-Sink::Sink(SinkSettings settings, LogReader& reader, DeadLetters& dead_letters, TableStore& store, Report& report,
-           Clock clock)
+Sink::Sink(SinkSettings settings, LogReader& reader, DeadLetters& dead_letters, Erasures& erasures, TableStore& store,
+           Report& report, Clock clock)
     : settings_(std::move(settings)),
       reader_(reader),
+      erasures_(erasures),
       store_(store),
       report_(report),
       clock_(std::move(clock)),
@@ -58,6 +59,7 @@ void Sink::step() {
   gather();
   if (assignment_generation_ != reader_.generation() || waits_out_outage() || !check_identity()) return;
   if (records_.empty() && !probe_database()) return;
+  erasures_.obey();
   if (const auto status = write(); !status) return pause(status.error());
   health_.note(writer_.notice());
   look_at_stopped();
@@ -92,6 +94,7 @@ bool Sink::waits_out_outage() {
 
 Status Sink::begin() {
   outages_ = reader_.outages();
+  erasures_.restart();
   TRY(store_.connect());
   probed_ = clock_();
   auto known = store_.offsets();
@@ -249,7 +252,9 @@ Status Sink::move_to(const Place& place, std::int64_t offset, const std::string&
 
 Status Sink::write() {
   std::erase_if(records_, [this](const Record& record) { return writer_.take_repeat(record); });
-  TRY(writer_.write(records_));
+  auto erased = erasures_.covered(records_);
+  TRY(erased);
+  TRY(writer_.write(records_, std::move(*erased)));
   if (clock_() - committed_ < commit_every) return Ok{};
   // Passes fences and transaction markers, which would count as missing records once they expire.
   for (const auto& [place, next] : reader_.positions())

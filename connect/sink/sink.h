@@ -24,8 +24,8 @@ namespace edgelog::connect {
 class Sink {
  public:
   using Clock = std::function<Instant()>;
-  Sink(SinkSettings settings, LogReader& reader, DeadLetters& dead_letters, TableStore& store, Report& report,
-       Clock clock);
+  Sink(SinkSettings settings, LogReader& reader, DeadLetters& dead_letters, Erasures& erasures, TableStore& store,
+       Report& report, Clock clock);
 
   // Until `stop` is set, or the reader has to be replaced.
   Status run(const std::atomic<bool>& stop);
@@ -54,6 +54,7 @@ class Sink {
 
   SinkSettings settings_;
   LogReader& reader_;
+  Erasures& erasures_;
   TableStore& store_;
   Report& report_;
   Clock clock_;

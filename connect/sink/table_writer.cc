@@ -57,7 +57,8 @@ TableWriter::TableWriter(const SinkSettings& settings, const LogReader& reader, 
       going_on_(std::move(going_on)),
       batch_(reader, settings.latest, settings.unwrap) {}
 
-Status TableWriter::write(const std::vector<Record>& records) {
+Status TableWriter::write(const std::vector<Record>& records, RecordSet erased) {
+  erased_ = std::move(erased);
   Table* last = nullptr;
   for (const Record& record : records) {
     const std::string& name = settings_.table.empty() ? reader_.place(record.place).topic : settings_.table;
@@ -98,7 +99,7 @@ bool TableWriter::write_in_slices(Table& table, Records records) {
   constexpr std::size_t slice_records = 1'000;  // their rows fit into a socket's buffer
   if (!store_.takes_slices() || !table.clean || !dead_.empty() || records.size() <= slice_records || !going_on_())
     return false;
-  if (follows_corrections(table) || would_append_results(table, records)) return false;
+  if (!erased_.empty() || follows_corrections(table) || would_append_results(table, records)) return false;
   const Description& description = table.description;
   const TableRules rules = rules_for(table);
   Records left = records;
@@ -115,7 +116,7 @@ bool TableWriter::write_in_slices(Table& table, Records records) {
                                                                                             : Slice::abandon;
   };
   if (next_slice() != Slice::more) return false;
-  const auto moves = advances(records, accepting_mark(description));
+  const auto moves = advances(table, records, accepting_mark(description));
   const Outcome outcome =
       store_.write({table.name, description.columns, description.version, sheet, {}, moves, false, next_slice});
   if (outcome.write_status != WriteStatus::written) return false;
@@ -238,7 +239,7 @@ refill::LostReads TableWriter::reads_after(const Place& place, Records records) 
   return reads;
 }
 
-std::vector<Advance> TableWriter::advances(Records records, const std::string& mark) const {
+std::vector<Advance> TableWriter::advances(const Table& table, Records records, const std::string& mark) const {
   std::map<std::uint32_t, std::vector<const Record*>> by_place;
   for (const Record* record : records) by_place[record->place].push_back(record);
   std::vector<Advance> moves;
@@ -247,7 +248,8 @@ std::vector<Advance> TableWriter::advances(Records records, const std::string& m
     const Place& place = reader_.place(index);
     const auto epoch = epoch_words_.find(place);
     const std::string words = signature_of(*record) + (epoch == epoch_words_.end() ? "" : epoch->second) +
-                              lost_reads_word(reads_after(place, of_place)) + mark;
+                              lost_reads_word(reads_after(place, of_place)) + table_word(table.name, store_.rules()) +
+                              mark;
     moves.push_back({place, stored_.at(place), record->offset + 1, words});
   }
   // In one order, so that two workers cannot wait for each other's rows.
@@ -302,7 +304,14 @@ TableRules TableWriter::rules_for(const Table& table) const {
   // Records in Kafka Connect's envelope are no events.
   if (!settings_.unwrap || !made.empty()) find_event_columns(table.description.columns, made, rules);
   if (table.fixed_columns) rules.add_columns = rules.add_device_time = false;
+  rules.names_imports =
+      (own && rules.add_columns) || std::ranges::count(table.description.columns, import_column, &Column::name) > 0;
   return rules;
+}
+
+bool TableWriter::is_left_out(const Record& record) const {
+  if (erased_.contains(&record) && (record.value || !settings_.latest || !record.key)) return true;
+  return !dead_.empty() && dead_.contains({reader_.place(record.place), record.offset});
 }
 
 Outcome TableWriter::lay_out_rows(Table& table, Records records, Sheet& sheet, Revision& revision) {
@@ -324,7 +333,7 @@ Outcome TableWriter::lay_out_rows(Table& table, Records records, Sheet& sheet, R
     std::erase_if(revision.records, [&](const Record* record) { return is_relayed_retraction(reader_, *record); });
   std::vector<const Record*> alive;
   for (const Record* record : revision.records)
-    if (dead_.empty() || !dead_.contains({reader_.place(record->place), record->offset})) alive.push_back(record);
+    if (!is_left_out(*record)) alive.push_back(record);
   const TableRules rules = rules_for(table);
   const std::size_t offered = alive.size();
   if (settings_.latest && !settings_.unwrap && has_event_time(rules)) {
@@ -370,7 +379,8 @@ Outcome TableWriter::try_write(Table& table, Records records, bool probe) {
   if (probe) return store({}, {});
   for (const auto& [record, reason] : batch_.bad())
     if (auto status = refuse(*record, reason); !status) return {WriteStatus::failed, status.error().what};
-  const auto moves = advances(records, !sheet.rows.empty() || table.credit > 0 ? accepting_mark(description) : "");
+  const auto moves =
+      advances(table, records, !sheet.rows.empty() || table.credit > 0 ? accepting_mark(description) : "");
   auto outcome = store(batch_.deleted(), moves);
   if (outcome.write_status == WriteStatus::written) note_written(table, records, moves, sheet);
   return outcome;

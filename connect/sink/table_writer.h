@@ -12,6 +12,7 @@
 #include <vector>
 
 #include "common/refill/lost_reads.h"
+#include "connect/port/erasures.h"
 #include "connect/port/report.h"
 #include "connect/port/table_store.h"
 #include "connect/sink/batch.h"
@@ -50,7 +51,8 @@ class TableWriter {
               Report& report, Positions& stored, std::function<bool()> going_on);
 
   // Code::exists: the database has other offsets. Code::invalid: a table refuses every record.
-  Status write(const std::vector<Record>& records);
+  // The `erased` records become neither rows nor dead letters, but still delete the rows that they make obsolete.
+  Status write(const std::vector<Record>& records, RecordSet erased);
   // Takes Stored::last_record, which tells whether the table accepted rows before this start, and the leader epoch to
   // store with the records that follow.
   void recall(const Place& place, const std::string& last_record, std::int64_t epoch) {
@@ -92,6 +94,7 @@ class TableWriter {
   bool write_in_slices(Table& table, Records records);
   Outcome try_write(Table& table, Records records, bool probe);
   Outcome lay_out_rows(Table& table, Records records, Sheet& sheet, Revision& revision);
+  bool is_left_out(const Record& record) const;
   // Whether a correction can find the rows that it replaces.
   bool follows_corrections(const Table& table) const;
   bool has_results(Records records) const;
@@ -110,7 +113,7 @@ class TableWriter {
   Result<bool> accepts_any(Table& table, Records records);
   Status refuse(const Record& record, const std::string& reason);
   refill::LostReads reads_after(const Place& place, Records records) const;
-  std::vector<Advance> advances(Records records, const std::string& mark) const;
+  std::vector<Advance> advances(const Table& table, Records records, const std::string& mark) const;
 
   const SinkSettings& settings_;
   const LogReader& reader_;
@@ -121,6 +124,7 @@ class TableWriter {
   std::function<bool()> going_on_;
   Batch batch_;
   std::string notice_;
+  RecordSet erased_;  // of the batch under way
   std::map<std::string, Table> tables_;
   std::map<Place, std::string> recalled_, epoch_words_;
   std::map<Place, refill::LostReads> lost_reads_;

@@ -52,6 +52,7 @@ bool WebhookSink::gives_up(const Webhook::Reply& reply, const Place& place) {
 Status WebhookSink::run(const std::atomic<bool>& stop) {
   while (!stop) {
     TRY(reader_.usable());
+    if (reader_.problem().empty()) erasures_.obey();
     step(stop);
   }
   return Ok{};
@@ -79,7 +80,7 @@ void WebhookSink::step(const std::atomic<bool>& stop) {
     return;
   }
   const Positions before = next_;
-  const Status status = deliver_records(stop);
+  const Status status = deliver_unless_erased(stop);
   if (status) next_ = reader_.positions();  // passes fences and transaction markers
   if (next_ != before) reader_.commit({next_.begin(), next_.end()});
   if (stop) return;
@@ -90,6 +91,13 @@ void WebhookSink::step(const std::atomic<bool>& stop) {
   failing_.clear();
   health_.look_for(topics_);
   health_.running("");
+}
+
+Status WebhookSink::deliver_unless_erased(const std::atomic<bool>& stop) {
+  const auto erased = erasures_.covered(records_);
+  TRY(erased);
+  std::erase_if(records_, [&](const Record& record) { return erased->contains(&record); });
+  return deliver_records(stop);
 }
 
 Status WebhookSink::deliver_records(const std::atomic<bool>& stop) {
@@ -107,6 +115,7 @@ Status WebhookSink::deliver_records(const std::atomic<bool>& stop) {
 
 Status WebhookSink::begin() {
   outages_ = reader_.outages();
+  erasures_.restart();
   auto committed = reader_.committed();
   if (!committed) return std::move(committed).error();
   next_.clear();

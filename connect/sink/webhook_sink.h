@@ -10,6 +10,7 @@
 
 #include "common/base/time.h"
 #include "common/worker/backoff.h"
+#include "connect/port/erasures.h"
 #include "connect/port/log.h"
 #include "connect/port/report.h"
 #include "connect/port/webhook.h"
@@ -22,11 +23,12 @@ class WebhookSink {
  public:
   using Clock = std::function<Instant()>;
   WebhookSink(std::string name, std::vector<std::string> topics, LogReader& reader, DeadLetters& dead_letters,
-              Webhook& webhook, Report& report, Clock clock)
+              Erasures& erasures, Webhook& webhook, Report& report, Clock clock)
       : name_(std::move(name)),
         topics_(std::move(topics)),
         reader_(reader),
         dead_letters_(dead_letters),
+        erasures_(erasures),
         webhook_(webhook),
         report_(report),
         clock_(std::move(clock)),
@@ -44,6 +46,7 @@ class WebhookSink {
   void step(const std::atomic<bool>& stop);
   bool gives_up(const Webhook::Reply& reply, const Place& place);
   Status begin();
+  Status deliver_unless_erased(const std::atomic<bool>& stop);
   Result<std::string> idempotency_key(const Record& record);
   // Ok when the record is delivered or is a dead letter.
   Status deliver(const Record& record);
@@ -53,6 +56,7 @@ class WebhookSink {
   std::vector<std::string> topics_;
   LogReader& reader_;
   DeadLetters& dead_letters_;
+  Erasures& erasures_;
   Webhook& webhook_;
   Report& report_;
   Clock clock_;

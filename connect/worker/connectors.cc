@@ -10,6 +10,7 @@
 #include "connect/adapters/instance_id.h"
 #include "connect/adapters/postgres_changes.h"
 #include "connect/adapters/sqlite_cache.h"
+#include "connect/erase/sink_erasures.h"
 #include "connect/sink/sink.h"
 #include "connect/source/changes.h"
 #include "connect/source/source.h"
@@ -18,6 +19,7 @@
 #include "connect/worker/reach.h"
 #include "connect/worker/source_topic.h"
 #include "lake/writer/lake.h"
+#include "ops/adapters/worker_login.h"
 #include "ops/adapters/zones.h"
 
 namespace edgelog::connect {
@@ -30,7 +32,7 @@ using rdkafka::KafkaWriter;
 // Runs `work` as a static member of the connector's group. Containers that share a kernel and a host name get the
 // same id; the one that is fenced continues as a dynamic member.
 Status as_member(const KafkaSettings& kafka, const std::string& kind, const std::string& name, const std::string& group,
-                 const std::vector<std::string>& topics, const std::function<Status(LogReader&)>& work) {
+                 const std::vector<std::string>& topics, const std::function<Status(KafkaReader&)>& work) {
   const InstanceId id(fmt::format("{} {} {}", kind, name, fmt::join(kafka.brokers, ",")));
   for (bool dynamic = id.text().empty();; dynamic = true) {
     KafkaSettings settings = kafka;
@@ -49,15 +51,33 @@ Status reach_target(const SinkConfig& config, const std::atomic<bool>& stop) {
   return reach == nullptr ? Ok{} : reach(config, stop);
 }
 
+// `edgelog erase` names a sink that cannot follow the requests.
+std::unique_ptr<Erasures> make_erasures(const KafkaSettings& kafka, const SinkConfig& config, TableStore* store,
+                                        const KafkaReader& reader, const std::atomic<bool>& stop) {
+  using enum ops::SinkReport::Target;
+  const auto login = ops::worker_login(kafka.brokers, kafka.properties);
+  if (!login) {
+    LOG(warning, "{}: cannot obey `edgelog erase` with this kind of login: {}", config.name, login.error().what);
+    return std::make_unique<Erasures>();
+  }
+  const auto without_store = config.format == "json" ? webhook : time_series;
+  return std::make_unique<SinkErasures>(
+      ErasingSink{config.name, config.topics, store == nullptr ? without_store : own_table, store, config.table,
+                  config.latest, config.unwrap},
+      *login, reader, stop);
+}
+
 Status run_sink(const KafkaSettings& kafka, const SinkConfig& config, Report& report, const std::atomic<bool>& stop) {
   TRY(reach_target(config, stop));
   auto writer = KafkaWriter::open(kafka);
   if (!writer) return std::move(writer).error();
   DeadLetters dead_letters(**writer, config.name);
-  return as_member(kafka, "sink", config.name, "connect-" + config.name, config.topics, [&](LogReader& reader) {
-    if (config.webhook.empty())
-      return Sink(sink_settings(config), reader, dead_letters, *make_store(config), report, io::boottime_now).run(stop);
-    return format_kind(config.format)->run(config, {reader, dead_letters, report, stop});
+  return as_member(kafka, "sink", config.name, "connect-" + config.name, config.topics, [&](KafkaReader& reader) {
+    const auto store = config.webhook.empty() ? make_store(config) : nullptr;
+    const auto erasures = make_erasures(kafka, config, store.get(), reader, stop);
+    if (store)
+      return Sink(sink_settings(config), reader, dead_letters, *erasures, *store, report, io::boottime_now).run(stop);
+    return format_kind(config.format)->run(config, {reader, dead_letters, *erasures, report, stop});
   });
 }
 

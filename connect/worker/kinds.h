@@ -8,6 +8,7 @@
 #include <string_view>
 #include <vector>
 
+#include "connect/port/erasures.h"
 #include "connect/port/log.h"
 #include "connect/port/report.h"
 #include "connect/port/table_reader.h"
@@ -34,6 +35,7 @@ struct DatabaseKind {
 struct SinkPorts {
   LogReader& reader;
   DeadLetters& dead_letters;
+  Erasures& erasures;
   Report& report;
   const std::atomic<bool>& stop;
 };

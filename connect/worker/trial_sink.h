@@ -106,6 +106,7 @@ class TrialStore : public TableStore {
   Outcome read_times(const TimesQuestion& question, StoredTimes& times) override {
     return store_.read_times(question, times);
   }
+  StoredRows* stored_rows() override { return nullptr; }
   void rehearse() override {}
 
  private:

@@ -149,6 +149,7 @@ void Granting::gateway() {
 
 void Granting::sink() {
   allow({read}, Resource::topic, required("topics"));
+  allow({read}, Resource::topic, {"edgelog.connect.erasures"});
   allow({write, create}, Resource::topic, {connect_dead_letters});
   allow({read}, Resource::group, given("groups", {"connect-*"}));
   allow({describe}, Resource::group, {"edgelog-connect"});

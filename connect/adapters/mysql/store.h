@@ -10,7 +10,7 @@
 
 namespace edgelog::connect::mysql {
 
-class Store : public TableStore {
+class Store : public TableStore, public StoredRows {
  public:
   Store(Settings database, StoreSettings settings);
 
@@ -29,8 +29,16 @@ class Store : public TableStore {
   // The server cannot roll DDL back. So a rehearsal sends none, and pretends that its tables and columns exist.
   void rehearse() override { rehearses_ = true; }
   std::vector<std::string> untried() const override { return {untried_.begin(), untried_.end()}; }
+  StoredRows* stored_rows() override { return this; }
+
+  Result<bool> has_table(const std::string& table) override;
+  Status scan(const std::string& table, const std::vector<Column>& columns, const Visit& visit) override;
+  Result<std::int64_t> erase_rows(const std::string& table, const std::vector<Column>& columns,
+                                  std::span<const std::string> fingerprints) override;
+  std::string files_step(const std::string& table) const override;
 
  private:
+  const TableFacts* facts_of(const std::string& table) const;
   Result<TableFacts> prepare(const std::string& table, NewTable shape);
   TableFacts pretend_table(const std::string& table, NewTable shape);
   Status check_key(const std::string& table, const TableFacts& facts) const;

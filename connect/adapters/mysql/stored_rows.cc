@@ -1,0 +1,69 @@
+// StoredRows of MySQL and MariaDB.
+#include <fmt/format.h>
+#include <fmt/ranges.h>
+
+#include <algorithm>
+
+#include "connect/adapters/mysql/store.h"
+
+namespace edgelog::connect::mysql {
+namespace {
+
+// `facts` are null for a table that was never described, which then has no TIMESTAMP.
+std::string read_in_utc(const TableFacts* facts, const Column& column) {
+  const Definition* const definition = facts == nullptr ? nullptr : facts->column(column.name);
+  return definition == nullptr ? quoted_name(column.name) : selected_in_utc(*definition);
+}
+
+// Each cell is hashed alone, since a text that is longer than a packet would become NULL.
+std::string fingerprint_sql(const TableFacts* facts, const std::vector<Column>& columns) {
+  std::vector<std::string> parts;
+  for (const Column& column : columns)
+    parts.push_back(fmt::format("IFNULL(SHA2({}, 256), '-')", read_in_utc(facts, column)));
+  return fmt::format("SHA2(CONCAT({}), 256)", fmt::join(parts, ", "));
+}
+
+}  // namespace
+
+const TableFacts* Store::facts_of(const std::string& table) const {
+  const auto found = tables_.find(table);
+  return found == tables_.end() ? nullptr : &found->second;
+}
+
+Result<bool> Store::has_table(const std::string& table) {
+  TRY(connect());
+  const auto kind = read_kind(database_, table);
+  TRY(kind);
+  return kind->has_value();
+}
+
+Status Store::scan(const std::string& table, const std::vector<Column>& columns, const Visit& visit) {
+  std::string selected = fingerprint_sql(facts_of(table), columns);
+  for (const Column& column : columns) selected += ", " + read_in_utc(facts_of(table), column);
+  return database_.stream(fmt::format("SELECT {} FROM {}", selected, quoted_table(table)),
+                          [&](std::span<const Text> row) { return visit(row[0].value_or(""), row.subspan(1)); });
+}
+
+Result<std::int64_t> Store::erase_rows(const std::string& table, const std::vector<Column>& columns,
+                                       std::span<const std::string> fingerprints) {
+  constexpr std::size_t listed_bytes = 67;
+  const std::size_t at_once = std::max<std::size_t>(1, database_.statement_bytes_max() / 2 / listed_bytes);
+  std::int64_t deleted = 0;
+  while (!fingerprints.empty()) {
+    const auto part = fingerprints.first(std::min(at_once, fingerprints.size()));
+    fingerprints = fingerprints.subspan(part.size());
+    TRY(database_.run(fmt::format("DELETE FROM {} WHERE {} IN ('{}')", quoted_table(table),
+                                  fingerprint_sql(facts_of(table), columns), fmt::join(part, "','"))));
+    deleted += static_cast<std::int64_t>(database_.matched().at(0));
+  }
+  return deleted;
+}
+
+std::string Store::files_step(const std::string& table) const {
+  return fmt::format(
+      "run `OPTIMIZE TABLE {}`, and `FLUSH BINARY LOGS; PURGE BINARY LOGS BEFORE NOW()` once replicas have caught up; "
+      "InnoDB's redo and undo logs keep them until later writes reuse those, and backups until you delete them",
+      table);
+}
+
+}  // namespace edgelog::connect::mysql

@@ -1,0 +1,189 @@
+#include "connect/erase/sink_erasures.h"
+
+#include <fmt/core.h>
+
+#include <algorithm>
+
+#include "common/base/hash.h"
+#include "common/base/log.h"
+#include "common/io/loop.h"
+#include "lake/requests/versions.h"
+#include "ops/kafka/table_writer.h"
+#include "ops/kafka/workers.h"
+
+namespace edgelog::connect {
+namespace {
+
+// The others only keep later records out.
+bool deletes_stored_rows(const lake::Request& request) {
+  return request.version == lake::everywhere_version || request.version == lake::undo_version;
+}
+
+std::vector<lake::Request> of_version(std::vector<lake::Request> requests, int version) {
+  std::erase_if(requests, [&](const lake::Request& request) { return request.version != version; });
+  return requests;
+}
+
+// A row of edgelog_offsets under a name that no topic can have. With the topic's own name it could be too long.
+Place note_place(const ops::SinkReport& report, const std::string& id) {
+  return {fmt::format("erased/{}/{:x}", id.substr(0, 64), fnv1a(report.topic)),
+          static_cast<std::int32_t>(report.partition)};
+}
+
+}  // namespace
+
+void SinkErasures::restart() {
+  requests_.doubt_offsets();
+  published_.clear();
+  if (retry_at_ == never) tried_edition_ = 0;
+}
+
+// A search may take long, so one that keeps failing is repeated ever more rarely, until there is a new request.
+void SinkErasures::obey() {
+  if (io::boottime_now() < read_at_) return;
+  if (!requests_.read_on()) {
+    read_at_ = io::boottime_now() + seconds(5);
+    return;
+  }
+  if (tried_edition_ == requests_.edition() && io::boottime_now() < retry_at_) return;
+  if (std::exchange(tried_edition_, requests_.edition()) != requests_.edition()) retry_pause_ = seconds(2);
+  const Status obeyed = obey_all();
+  retry_at_ = obeyed ? never : io::boottime_now() + retry_pause_;
+  if (obeyed || stop_) return;
+  LOG(warning, "{}: cannot obey a request to erase: {}; retrying in {} s", sink_.name, obeyed.error().what,
+      to_millis(retry_pause_) / 1000);
+  retry_pause_ = std::min(Duration{2 * retry_pause_.value()}, seconds(600));
+}
+
+Status SinkErasures::obey_all() {
+  std::map<std::string, Task> tasks;
+  for (const Place& place : reader_.assigned())
+    tasks[place.topic].reports.push_back({sink_.name, place.topic, place.partition, sink_.target});
+  Status status = Ok{};
+  for (auto& [topic, task] : tasks) {
+    task.requests = requests_.of_topic(topic);
+    std::erase_if(task.requests, std::not_fn(deletes_stored_rows));
+    if (task.requests.empty()) continue;
+    if (Status obeyed = obey_task(task); !obeyed) status = std::move(obeyed);
+  }
+  return status;
+}
+
+// Only the first line of an error is reported, since a database's details can quote a row.
+Status SinkErasures::obey_task(Task& task) {
+  const Status erased = sink_.store == nullptr ? Ok{} : obey_in_table(task);
+  const std::string problem = erased || stop_ ? "" : erased.error().what.substr(0, erased.error().what.find('\n'));
+  for (ops::SinkReport& report : task.reports) {
+    report.is_busy = false;
+    report.problem = problem;
+    for (const lake::Request& request : task.requests)
+      if (erased) task.obeyed.try_emplace(note_place(report, request.id), ops::ObeyedRequest{request.id});
+  }
+  const Status published = publish(task);
+  return erased ? published : erased;
+}
+
+Status SinkErasures::obey_in_table(Task& task) {
+  const std::string table = sink_.table.empty() ? task.reports.front().topic : sink_.table;
+  for (ops::SinkReport& report : task.reports) report.table = table;
+  const auto exists = sink_.store->stored_rows()->has_table(table);
+  if (!exists || !*exists) return exists ? Status(Ok{}) : exists.error();
+  const auto description = sink_.store->describe(table, {});
+  TRY(description);
+  if (!description->own) {
+    for (ops::SinkReport& report : task.reports) report.target = ops::SinkReport::Target::owners_table;
+    return Ok{};
+  }
+  auto notes = sink_.store->offsets();
+  const auto others = other_topics_of(task.reports.front());
+  TRY(notes);
+  TRY(others);
+  task.notes = std::move(*notes);
+  for (ops::SinkReport& report : task.reports) {
+    report.files_step = sink_.store->stored_rows()->files_step(table);
+    report.other_topics = *others;
+  }
+  // A table of latest rows has never taken imported history, except replayed events, which it marks.
+  if (!sink_.is_latest || std::ranges::count(description->columns, import_column, &Column::name) > 0)
+    TRY(erase(task, *description, true));
+  return erase(task, *description, false);
+}
+
+// Another sink may write the same table, and this one may have had further topics.
+Result<std::vector<std::string>> SinkErasures::other_topics_of(const ops::SinkReport& report) {
+  std::set<std::string> topics;
+  if (!sink_.table.empty()) topics.insert(sink_.topics.begin(), sink_.topics.end());
+  const std::string word = table_word(report.table, sink_.store->rules());
+  const StoredRows::Visit visit = [&](std::string_view, StoredRows::Cells cells) -> Status {
+    if (cells[1].value_or("").find(word) != std::string_view::npos) topics.emplace(cells[0].value_or(""));
+    return Ok{};
+  };
+  TRY(sink_.store->stored_rows()->scan("edgelog_offsets", {{"topic"}, {"last_record"}}, visit));
+  topics.erase(report.topic);
+  return std::vector(topics.begin(), topics.end());
+}
+
+Status SinkErasures::erase(Task& task, const Description& description, bool undoes) {
+  std::vector<lake::Request> due = of_version(task.requests, undoes ? lake::undo_version : lake::everywhere_version);
+  std::erase_if(due, [&](const lake::Request& request) {
+    return std::ranges::all_of(task.reports, [&](const ops::SinkReport& report) {
+      const auto noted = task.notes.find(note_place(report, request.id));
+      if (noted == task.notes.end() || noted->second.next == 0) return false;
+      (task.obeyed[noted->first] = ops::decode_obeyed_request(noted->second.last_record)).id = request.id;
+      return true;
+    });
+  });
+  if (due.empty()) return Ok{};
+  TableErasure erasure{task.reports.front().table, description, due, {}, sink_.is_wrapped};
+  for (const std::string& topic : undoes ? std::vector<std::string>() : task.reports.front().other_topics)
+    erasure.of_other_topics.push_back(of_version(requests_.of_topic(topic), lake::everywhere_version));
+  TableEraser eraser(*sink_.store, erasure, [this] { return !stop_; });
+  for (ops::SinkReport& report : task.reports) report.is_busy = eraser.has_work();
+  if (eraser.has_work()) static_cast<void>(publish(task));  // The rows must go even if nobody can be told.
+  const auto obeyed = eraser.run();
+  TRY(obeyed);
+  return note(task, *obeyed, eraser.has_work());
+}
+
+// One partition has the count of rows, so that their sum is right.
+Status SinkErasures::note(Task& task, const std::vector<ops::ObeyedRequest>& obeyed, bool is_stored) {
+  std::vector<Advance> notes;
+  for (ops::ObeyedRequest request : obeyed) {
+    if (request.rows > 0)
+      LOG(info, "{}: erased {} rows of table {} for the request {}", sink_.name, request.rows,
+          task.reports.front().table, request.id);
+    for (const ops::SinkReport& report : task.reports) {
+      const Place place = note_place(report, request.id);
+      task.obeyed[place] = request;
+      if (task.notes[place].next == 0) notes.push_back({place, 0, 1, ops::encode(request)});
+      request.rows = 0;
+    }
+  }
+  if (!is_stored) return Ok{};
+  for (const Advance& each : notes) TRY(sink_.store->begin_at(each.place, 0));
+  const Outcome outcome = sink_.store->write({"", {}, "", {}, {}, notes});
+  return outcome.write_status == WriteStatus::written ? Status(Ok{}) : Error{Code::io, outcome.reason};
+}
+
+Status SinkErasures::publish(const Task& task) {
+  std::map<std::string, std::string> changed;
+  for (ops::SinkReport report : task.reports) {
+    for (const lake::Request& request : task.requests)
+      if (const auto found = task.obeyed.find(note_place(report, request.id)); found != task.obeyed.end())
+        report.obeyed.push_back(found->second);
+    const std::size_t cut = report.obeyed.size() - std::min(report.obeyed.size(), ops::reported_requests_max);
+    if (cut > 0 && report.obeyed.size() == task.requests.size()) report.earlier_ms = task.requests[cut].made.value();
+    report.obeyed.erase(report.obeyed.begin(), report.obeyed.begin() + static_cast<std::ptrdiff_t>(cut));
+    if (std::string value = encode(report); published_[key_of(report)] != value)
+      changed[key_of(report)] = std::move(value);
+  }
+  if (changed.empty()) return Ok{};
+  TRY(ops::ensure_workers_topic(cluster_));
+  ops::TableWriter writer(cluster_, ops::workers_topic);
+  for (const auto& [key, value] : changed) writer.put(key, value);
+  TRY(writer.flush());
+  for (auto& [key, value] : changed) published_[key] = std::move(value);
+  return Ok{};
+}
+
+}  // namespace edgelog::connect
