@@ -1,6 +1,8 @@
 // Plans fleet/: the sites' labels, and their bundles. cli/fleet rolls the bundles out.
 #include <fmt/format.h>
 
+#include <algorithm>
+
 #include "cli/fleet/order_sender.h"
 #include "cli/pipeline/plan.h"
 #include "common/fleet/bundle.h"
@@ -24,10 +26,13 @@ std::string bundle_lines(const fleet::Bundle& bundle) {
 
 void plan_labels(const Planning& planning, const cli::SiteLog& log, Plan& plan) {
   std::vector<std::string> agents, details;
+  bool removes = false;
   for (const cli::PlannedSite& site : planning.folder.sites) {
     const fleet::Labels& present = log.site(site.row.agent).labels;
     if (present == site.row.labels) continue;
     agents.push_back(site.row.agent);
+    const auto is_dropped = [&site](const auto& label) { return !site.row.labels.contains(label.first); };
+    removes = removes || std::ranges::any_of(present, is_dropped);
     if (agents.size() > 8) continue;
     for (const std::string& line : changed_lines(label_lines(present), label_lines(site.row.labels)))
       details.push_back(fmt::format("{} ({})", line, site.row.agent));
@@ -37,7 +42,10 @@ void plan_labels(const Planning& planning, const cli::SiteLog& log, Plan& plan) 
     TRY(ensure_table(planning.installation.cluster, std::string(fleet::sites_topic)));
     return planning.hooks.set_labels(planning.folder.sites);
   };
-  plan.changes.push_back({.text = "labels of " + some_of(agents), .make = make, .details = std::move(details)});
+  plan.changes.push_back({.text = "labels of " + some_of(agents),
+                          .make = make,
+                          .loss = removes ? "removes labels, which decide who sees a site and gets its alerts" : "",
+                          .details = std::move(details)});
 }
 
 // An offline site whose order waits for it is no drift.

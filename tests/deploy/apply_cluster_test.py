@@ -15,6 +15,7 @@ from procs import port_answers, wait_until, write_text
 from tests.connect.databases import Postgres
 from tests.deploy.everything import OUTSIDE
 from tests.deploy.installed_server import InstalledServer, ip, make_network
+from tests.docs.apply_page_test import PAGE, write_folder_of_page
 from tests.support import harness
 
 pytestmark = pytest.mark.full
@@ -173,6 +174,28 @@ class Cluster(harness.TestCase):
         traffic.join()
         harness.until(lambda: not self.differences(traffic), lambda: self.differences(traffic)[:5], SECONDS, 2)
         print(f'{len(traffic.sent)} readings, {len(traffic.expected())} rows')
+
+    def test_the_commands_of_the_manual_take_its_folder_to_a_new_server(self):
+        make_network(self)
+        database = self.open_database()
+        database.sql('CREATE TABLE freezers (site text, device text, aisle text, PRIMARY KEY (site, device))')
+        database.sql("INSERT INTO freezers VALUES ('shop-1', 'F7', 'Pizza')")
+        server = InstalledServer(self)
+        server.run(f'edgelog setup {server.host}')
+        publish = 'mosquitto_pub', '-h', '127.0.0.1', '-p', str(self.enrol(server, 'shop-1')), '-q', '1'
+        subprocess.run([*publish, '-t', 'events/doors/front', '-m', '{"open":true}'], check=True)
+        write_folder_of_page(server.path('/var/freezers'))
+        commands = re.search(r'```\n(edgelog test .*?)```', PAGE.read_text(), re.S)[1].replace('sudo ', '')
+        test, apply, password = commands.replace('db.example.org/shops', f'{OUTSIDE}/postgres').splitlines()
+        server.run(f'cd /var; {test}')
+        apply = f'cd /var; echo of-the-test | {apply} --trial 5s --allow-idle'
+        self.assertIn('--allow-loss', server.run(apply, code=1))
+        self.assertIn('runs at 2 workers', server.run(f'{apply} --allow-loss'))
+        self.assertIn('shown only now', server.run(password))
+        subprocess.run([*publish, '-t', 'frost/F7/up', '-m', '{"door":"SHUT","data":{"temp":-185}}'], check=True)
+        harness.until(lambda: 'hourly' in database.tables() and database.sql('SELECT 1 FROM hourly'), 'a row', SECONDS, 1)
+        self.assertEqual(database.sql('SELECT device, aisle, warmest_c FROM hourly'), [['F7', 'Pizza', '-18.5']])
+        server.run('edgelog plan /var/freezers; edgelog flow')
 
     def test_all_servers_follow_the_pipeline_after_the_ca_was_replaced(self):
         make_network(self)
