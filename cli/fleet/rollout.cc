@@ -24,20 +24,27 @@ class Rollout {
   Rollout(const RolloutOptions& options, const OrderSender& sender, const Asker& asker)
       : options_(options), sender_(sender), asker_(asker), log_(sender.log), tally_(options.json) {}
 
-  Result<int> run(const std::vector<PlannedSite>& sites) {
-    TRY(check_choice(sites));
+  Result<int> run(const std::vector<PlannedSite>& given) {
+    TRY(check_choice(given));
     TRY(sender_.signer.sign({}));  // a missing sudo shows before anything is written
     TRY(log_.read_on());
     TRY(log_.refresh_online());
-    if (!options_.dry_run) TRY(change_labels(sites));
-    if (options_.explain_labels) TRY(options_.explain_labels(log_.snapshot()));
-    sort_out(sites);
+    TRY(prepare(given));
+    sort_out(sites_);
     TRY(options_.dry_run ? check_at_sites() : run_waves());
     if (!options_.dry_run) TRY(withdraw_left_out());
     return tally_.finish();
   }
 
  private:
+  Status prepare(const std::vector<PlannedSite>& given) {
+    const auto uses = options_.uses ? Result<FieldUses>(*options_.uses) : read_field_uses(sender_.cluster);
+    TRY(uses);
+    sites_ = with_needed_fields(given, *uses, log_);
+    if (!options_.dry_run) TRY(change_labels(sites_));
+    return options_.explain_labels ? options_.explain_labels(log_.snapshot()) : Ok{};
+  }
+
   bool is_chosen(const PlannedSite& site) const { return std::ranges::includes(site.row.labels, options_.only); }
 
   // "North" beside "north" is a slip, and that site must not be left out in silence.
@@ -211,6 +218,7 @@ class Rollout {
   const Asker& asker_;
   SiteLog& log_;
   RolloutTally tally_;
+  std::vector<PlannedSite> sites_;
   std::map<std::string, const PlannedSite*> by_agent_;
   Planned online_, offline_;  // that lack their bundle
   WaveRunner waves_;

@@ -6,6 +6,7 @@
 #include <vector>
 
 #include "cli/fleet/ask.h"
+#include "cli/fleet/field_uses.h"
 #include "cli/fleet/order_sender.h"
 
 namespace edgelog::ops::cli {
@@ -17,6 +18,7 @@ struct RolloutOptions {
   bool dry_run = false, allow_idle = false, json = false;
   // Gets the sites as they were before, once the labels are written or a dry run has left them out.
   std::function<Status(const Snapshot&)> explain_labels = {};
+  std::optional<FieldUses> uses = {};  // of rules and queries that are yet to be applied; default: of the present ones
 };
 
 // Writes the labels that differ from the log's, and returns the number of their sites.

@@ -4,6 +4,7 @@
 
 #include "cli/fleet/rollout.h"
 #include "ops/kafka/table_writer.h"
+#include "streams/query/used_fields.h"
 
 namespace edgelog::ops::applying {
 namespace {
@@ -14,15 +15,25 @@ Status make_changes(const Plan& plan, Stage stage) {
   return Ok{};
 }
 
+cli::FieldUses field_uses_of(const Folder& folder) {
+  cli::FieldUses uses{{}, folder.rules};
+  for (const auto& [name, query] : folder.jobs.queries)
+    for (const auto& [topic, fields] : streams::used_fields(query))
+      for (const std::string& field : fields) uses.of_queries.emplace(topic, field);
+  return uses;
+}
+
 // An offline site gets its queued order when it returns, so that is no failure.
 Result<bool> roll_bundles_out(Cluster& cluster, const std::vector<cli::PlannedSite>& sites, const ApplyOptions& options,
-                              bool dry_run) {
+                              std::optional<cli::FieldUses> planned_uses) {
+  const bool dry_run = planned_uses.has_value();  // It comes before the folder's rules and queries are applied.
   TRY(cluster.refresh());
   cli::SiteLog log(cluster);
   const Duration wait = dry_run ? std::min(options.wait, seconds(30)) : options.wait;
-  const auto code = cli::roll_out(sites, {.dry_run = dry_run, .allow_idle = options.allow_idle, .json = options.json},
-                                  {cluster, log, options.signer, options.trial, wait, options.allow_loss},
-                                  {cluster, log, options.signer, wait});
+  const auto code = cli::roll_out(
+      sites,
+      {.dry_run = dry_run, .allow_idle = options.allow_idle, .json = options.json, .uses = std::move(planned_uses)},
+      {cluster, log, options.signer, options.trial, wait, options.allow_loss}, {cluster, log, options.signer, wait});
   TRY(code);
   return *code == 0 || *code == cli::exit_sites_away;
 }
@@ -42,7 +53,8 @@ Status write_definition(Cluster& cluster, const cli::Signer& signer, pipeline::D
 
 Status check_at_sites(const Planning& planning, const Plan& plan, const ApplyOptions& options) {
   if (plan.sites_to_check.empty()) return Ok{};
-  const auto accepted = roll_bundles_out(planning.installation.cluster, plan.sites_to_check, options, true);
+  const auto accepted =
+      roll_bundles_out(planning.installation.cluster, plan.sites_to_check, options, field_uses_of(planning.folder));
   TRY(accepted);
   if (*accepted) return Ok{};
   return Error{Code::io, "not every online site accepts its bundle; nothing was changed"};
@@ -57,7 +69,7 @@ Result<std::vector<std::string>> carry_out(const Planning& planning, const Plan&
   TRY(sentences);
   TRY(make_changes(plan, Stage::results));
   if (std::ranges::count(plan.changes, Stage::bundles, &Change::stage) == 0) return sentences;
-  const auto rolled_out = roll_bundles_out(cluster, planning.folder.sites, options, false);
+  const auto rolled_out = roll_bundles_out(cluster, planning.folder.sites, options, std::nullopt);
   TRY(rolled_out);
   if (*rolled_out) return sentences;
   return Error{Code::io,

@@ -20,10 +20,21 @@ std::string bundle_json(const Bundle& bundle) {
 
 std::string_view loss_member(bool allow_loss) { return allow_loss ? R"(,"allow_loss":true)" : ""; }
 
+std::string needed_member(const Bundle& bundle) {
+  std::string list;
+  for (const auto& [topic, field] : bundle.needed_fields)
+    list += fmt::format("{}{},{}", list.empty() ? "" : ",", json::quoted(topic), json::quoted(field));
+  return list.empty() ? "" : fmt::format(R"(,"needed_fields":[{}])", list);
+}
+
 Bundle bundle_in(const json::Object& document) {
   const json::Object fields = document.object("bundle");
-  return {fields.text("name"), fields.text("settings"), fields.object("files").texts(),
-          fields.object("values").texts()};
+  Bundle bundle{fields.text("name"), fields.text("settings"), fields.object("files").texts(),
+                fields.object("values").texts()};
+  const std::vector<json::Value> needed = document.array("needed_fields");
+  for (std::size_t i = 0; i + 1 < needed.size(); i += 2)
+    bundle.needed_fields.emplace_back(needed[i].text, needed[i + 1].text);
+  return bundle;
 }
 
 std::optional<json::Object> document_of_kind(std::string_view kind, std::string_view json) {
@@ -38,9 +49,9 @@ std::string Bundle::digest() const { return short_hash(bundle_json(*this)); }
 // `plain_names` tells an agent that its signer meant the current mappings by their plain names, as 0.9 did not.
 std::string encode(const Order& order) {
   return fmt::format(
-      R"({{"v":1,"kind":"order","agent":{},"serial":{},"author":{},"trial_ms":{},"plain_names":true,"bundle":{}{}}})",
+      R"({{"v":1,"kind":"order","agent":{},"serial":{},"author":{},"trial_ms":{},"plain_names":true,"bundle":{}{}{}}})",
       json::quoted(order.agent), order.serial, json::quoted(order.author), to_millis(order.trial),
-      bundle_json(order.bundle), loss_member(order.allow_loss));
+      bundle_json(order.bundle), loss_member(order.allow_loss), needed_member(order.bundle));
 }
 
 std::optional<Order> decode_order(std::string_view json) {
@@ -54,10 +65,10 @@ std::optional<Order> decode_order(std::string_view json) {
 
 std::string encode(const Question& question) {
   return fmt::format(
-      R"({{"v":1,"kind":"question","agent":{},"run":{},"number":{},"author":{},"what":{},"input":{},"mapping":{},"bundle":{}{}}})",
+      R"({{"v":1,"kind":"question","agent":{},"run":{},"number":{},"author":{},"what":{},"input":{},"mapping":{},"bundle":{}{}{}}})",
       json::quoted(question.agent), json::quoted(question.run), question.number, json::quoted(question.author),
       json::quoted(question.what), json::quoted(question.input), json::quoted(question.mapping),
-      bundle_json(question.bundle), loss_member(question.allow_loss));
+      bundle_json(question.bundle), loss_member(question.allow_loss), needed_member(question.bundle));
 }
 
 std::optional<Question> decode_question(std::string_view json) {

@@ -6,6 +6,7 @@
 #include <optional>
 #include <string>
 #include <string_view>
+#include <vector>
 
 #include "common/base/time.h"
 
@@ -19,6 +20,8 @@ struct Bundle {
   std::string settings = {};                       // the text of bundle.toml
   std::map<std::string, std::string> files = {};   // the mappings that it names
   std::map<std::string, std::string> values = {};  // the site's columns that it names
+  // Topics, or *, with a field that a rule or a query uses. A mapping that loses one is refused. It sets nothing.
+  std::vector<std::pair<std::string, std::string>> needed_fields = {};
 
   // Equal for bundles that set the same.
   std::string digest() const;

@@ -185,6 +185,7 @@ class Planner {
     for (const fleet::BundleInput& wish : settings.inputs) TRY(placed(check_input(wish.name), place(wish)));
     for (const fleet::BundleStream& wish : settings.streams)
       TRY(placed(plan_stream(wish), fmt::format("{}: stream {}", wish.where, wish.topic)));
+    for (InputConfig& input : plan_.inputs) input.mapping.needed_fields = bundle_.needed_fields;
     return std::move(plan_);
   }
 

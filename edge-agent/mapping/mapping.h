@@ -268,7 +268,8 @@ class Mapping {
   bool device_classes = false;       // discovery messages tell which sensors are detectors: device_classes.h
   RetiredSetting retired;            // by which it was named or written
 
-  std::vector<std::size_t> positions;  // in lists, that rules name: JsonObject::positions
+  std::vector<std::size_t> positions;                              // in lists, that rules name: JsonObject::positions
+  std::vector<std::pair<std::string, std::string>> needed_fields;  // that a trial must not lose: fleet::Bundle
 
   // The first rule whose pattern fits, or nothing. `bare`: also one for payloads that are no JSON object.
   const TopicRule* match(std::string_view topic, Captures& captures, bool bare = false) const;

@@ -5,6 +5,8 @@
 #include <algorithm>
 #include <utility>
 
+#include "common/json/object.h"
+
 namespace edgelog::agent {
 namespace {
 
@@ -32,6 +34,41 @@ std::vector<std::string> streams_made_by(std::span<const Translated> messages) {
   return streams;
 }
 
+// `path` may lead into objects. Any path into a list counts.
+bool has_value_at(const json::Object& object, std::string_view path) {
+  return std::ranges::any_of(object, [&](const json::Field& field) {
+    if (field.value.kind == json::Kind::null || !path.starts_with(field.name)) return false;
+    const std::string_view rest = path.substr(field.name.size());
+    if (!rest.starts_with('.')) return rest.empty();
+    return field.value.raw.starts_with('[') || has_value_at(object.object(field.name), rest.substr(1));
+  });
+}
+
+// For each needed field, whether one of the events has it.
+std::vector<bool> needed_fields_in(std::span<const Translated> messages, const Mapping& tried) {
+  std::vector<bool> found(tried.needed_fields.size());
+  const auto note = [&](const MappedEvent& event) {
+    const json::Object value = json::Object::parse(event.value).value_or(json::Object());
+    for (std::size_t i = 0; i < found.size(); ++i)
+      if (const auto& [topic, field] = tried.needed_fields[i]; topic == "*" || topic == event.stream)
+        found[i] = found[i] || has_value_at(value, field);
+  };
+  for (const Translated& message : messages)
+    std::ranges::for_each(std::span(message.events).first(message.count), note);
+  return found;
+}
+
+std::string lost_field_text(const Mapping& tried, const std::vector<bool>& before, const std::vector<bool>& after,
+                            std::string_view mqtt_topic) {
+  for (std::size_t i = 0; i < before.size(); ++i) {
+    if (!before[i] || after[i]) continue;
+    const auto& [topic, field] = tried.needed_fields[i];
+    return fmt::format("the events of {} lose the field {}, which {} uses", mqtt_topic, field,
+                       topic == "*" ? "a rule" : "a query of " + topic);
+  }
+  return {};
+}
+
 }  // namespace
 
 MappingTrial::MappingTrial(Translator& translator, std::shared_ptr<const Mapping> tried,
@@ -57,6 +94,31 @@ void MappingTrial::fail(std::string why) {
   result_.failure = std::move(why);
 }
 
+// Each comparison translates a message twice more. Entities make their events of several messages.
+bool MappingTrial::compares_fields() {
+  constexpr std::size_t comparisons_max = 10'000;
+  const Mapping& tried = translator_.mapping();
+  if (!on_trial_ || allows_loss_ || tried.needed_fields.empty() || tried.entities.used() || other_->entities.used())
+    return false;
+  return ++comparisons_ <= comparisons_max;
+}
+
+// The new mapping has made events of a delivery. They count unless they lack a needed field that the former one makes.
+std::span<Translated> MappingTrial::accept(std::span<Translated> tried, std::string_view topic, const Run& run) {
+  if (on_trial_) ++result_.mapped;
+  if (!compares_fields()) return tried;
+  const std::vector<bool> after = needed_fields_in(tried, translator_.mapping());
+  if (std::ranges::count(after, false) == 0) return tried;
+  swap();
+  const std::span<Translated> former = run();
+  if (std::string loss = lost_field_text(*other_, needed_fields_in(former, *other_), after, topic); !loss.empty()) {
+    fail(std::move(loss));
+    return former;
+  }
+  swap();
+  return run();
+}
+
 std::span<Translated> MappingTrial::translate(std::string_view topic, std::span<const Payload> payloads, bool retained,
                                               WallMillis now) {
   const auto run = [&] { return translator_.translate(topic, payloads, retained, now); };
@@ -66,10 +128,7 @@ std::span<Translated> MappingTrial::translate(std::string_view topic, std::span<
   const std::string_view unfit = on_trial_ && objection_ ? objection_(first) : "";
   const bool in_doubt =
       on_trial_ ? tried.refused > 0 || left_out || !unfit.empty() : first.front().reason == reason_no_rule;
-  if (!in_doubt) {
-    result_.mapped += on_trial_ && tried.used > 0 ? 1 : 0;
-    return first;
-  }
+  if (!in_doubt) return tried.used > 0 ? accept(first, topic, std::cref(run)) : first;
   const std::vector<std::string> streams = streams_made_by(first);
   swap();
   const std::span<Translated> second = run();

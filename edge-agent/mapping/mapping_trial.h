@@ -1,6 +1,8 @@
 #pragma once
 // A new mapping on trial, with the former one behind it. Whatever the new one fails on, the former one translates, so
-// a trial loses nothing. The first such message ends the trial. Driver's thread.
+// a trial loses nothing. The first such message ends the trial, and so does one of which only the former
+// mapping makes a needed field. Both read the same message, so it does not matter when a device sends which field.
+// Driver's thread.
 #include <functional>
 #include <memory>
 #include <span>
@@ -40,7 +42,11 @@ class MappingTrial {
   const TrialResult& result() const { return result_; }
 
  private:
+  using Run = std::function<std::span<Translated>()>;
+
+  std::span<Translated> accept(std::span<Translated> tried, std::string_view topic, const Run& run);
   void swap();
+  bool compares_fields();
   void fail(std::string why);
   bool is_subscribed(std::string_view topic) const;
 
@@ -49,6 +55,7 @@ class MappingTrial {
   const std::vector<std::string> filters_;
   const Objection objection_;
   bool on_trial_ = true, allows_loss_ = false;
+  std::size_t comparisons_ = 0;
   TrialResult result_;
 };
 

@@ -6,6 +6,7 @@
 #include "common/io/loop.h"
 #include "common/json/writer.h"
 #include "common/text/job_warning.h"
+#include "streams/query/used_fields.h"
 
 namespace edgelog::streams {
 namespace {
@@ -86,6 +87,9 @@ std::string query_json(const std::string& name, const Catalog::Entry& entry, boo
   const auto topic = [](const std::string& each) { return json::quoted(each); };
   text += fmt::format(R"(,"guarantee":"{}","sql":{},"inputs":{},"output":"{}")", sum.guarantee, json::quoted(query.sql),
                       json_array(query.topics(), topic), query.to);
+  text += R"(,"fields":)" + json_array(used_fields(query), [&topic](const auto& input) {
+            return fmt::format(R"({{"topic":"{}","names":{}}})", input.first, json_array(input.second, topic));
+          });
   std::vector<std::string> tables;
   for (const TableSpec& table : query.tables)
     if (!table.topic.empty()) tables.push_back(table.topic);
