@@ -3,9 +3,19 @@
 
 #include "console/routes.h"
 #include "ops/kafka/coverage.h"
+#include "ops/kafka/refusals.h"
 #include "ops/model/silences.h"
 
 namespace edgelog::ops::console {
+namespace {
+
+void hide_other_agents(const Building& site, Coverage& coverage) {
+  std::erase_if(coverage.periods, [&site](const CoveredPeriod& period) {
+    return period.reason == "dead_letters" && std::ranges::count(site.agents, period.agent, &Assignment::agent) == 0;
+  });
+}
+
+}  // namespace
 
 // A viewer's snapshot has only the agents that it may see, and the answer tells only of those.
 Status write_coverage(Document& out, Visit& visit) {
@@ -21,7 +31,10 @@ Status write_coverage(Document& out, Visit& visit) {
   return visit.with_fleet_topics([&](Cluster& cluster) -> Status {
     const auto coverage = read_coverage(cluster, *site, asked);
     TRY(coverage);
-    describe(out, with_silences(*coverage, visit.snapshot.notices));
+    Coverage all = with_silences(*coverage, visit.snapshot.notices);
+    TRY(add_dead_letters(cluster, all));
+    if (visit.is_viewer()) hide_other_agents(*site, all);
+    describe(out, all);
     return Ok{};
   });
 }

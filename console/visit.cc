@@ -83,7 +83,8 @@ Status Visit::with_commands_of(const std::string& key, const std::function<Statu
 
 Status Visit::with_fleet_topics(const std::function<Status(Cluster&)>& work) {
   const auto shows = [](const std::string& of, ProducerId, std::optional<std::string_view>) {
-    return of == fleet::sites_topic || of == uplink::fleet_topic || of == uplink::gaps_topic;
+    return of == fleet::sites_topic || of == uplink::fleet_topic || of == uplink::gaps_topic ||
+           of == uplink::dead_letter_topic || of == undone_topic || of == workers_topic;
   };
   return connect_showing(console.searches, shows, "", work);
 }

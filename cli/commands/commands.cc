@@ -8,6 +8,7 @@
 #include "cli/commands/import.h"
 #include "cli/commands/pipeline.h"
 #include "cli/commands/query.h"
+#include "cli/commands/replay.h"
 #include "cli/commands/send.h"
 #include "cli/commands/worker.h"
 #include "ops/kafka/roles.h"
@@ -307,9 +308,9 @@ const std::vector<Command>& commands() {
   static const std::vector<Command> table = [] {
     std::vector<Command> all;
     for (const auto& family :
-         {fleet_commands(), alert_commands(), device_commands(), send_commands(), log_commands(), pipeline_commands(),
-          flow_commands(), worker_commands(), lake_commands(), query_commands(), import_commands(), broker_commands(),
-          user_commands(), quota_commands(), backup_commands()})
+         {fleet_commands(), replay_commands(), alert_commands(), device_commands(), send_commands(), log_commands(),
+          pipeline_commands(), flow_commands(), worker_commands(), lake_commands(), query_commands(), import_commands(),
+          broker_commands(), user_commands(), quota_commands(), backup_commands()})
       all.insert(all.end(), family.begin(), family.end());
     const std::vector<Command> manage = manage_commands();
     all.insert(std::ranges::find(all, "losses", &Command::name), manage.begin(), manage.end());

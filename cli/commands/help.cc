@@ -24,7 +24,7 @@ constexpr std::array<HelpSection, 9> help_sections{{
     {"Every day", "status,flow,alert list,alert ack,site list,agent list,device list,consume,query"},
     {"Set up and back up", "setup,agent invite,user add,backup,restore"},
     {"A pipeline in one folder", "test,plan,apply,pull"},
-    {"Sites and their agents", "site,agent,fleet,losses"},
+    {"Sites and their agents", "site,agent,fleet,losses,replay"},
     {"Devices and alerts", "device,send,alert"},
     {"Topics and consumers", "topic,produce,import,group"},
     {"The lake", "lake"},

@@ -4,6 +4,7 @@
 #include "cli/commands/call.h"
 #include "cli/commands/commands.h"
 #include "cli/commands/consent.h"
+#include "cli/import/admin_login.h"
 #include "cli/import/undo_rights.h"
 #include "cli/migrate/history.h"
 #include "cli/migrate/logins.h"
@@ -33,18 +34,13 @@ Result<ClusterOptions> new_cluster_options(const Call& call, Duration timeout) {
 
 // A login is not shown the topics that it may not read, so they would pass for empty.
 Status check_sees_everything(Cluster& cluster, std::string_view which) {
-  const auto& login = cluster.options().security.login;
-  if (!login) return Ok{};
-  const auto is_controlled = importing::has_access_control(cluster);
-  if (!is_controlled) return is_controlled.error();
-  if (!*is_controlled) return Ok{};
-  const auto user = read_user(cluster, login->user);
-  if (user && (user->rights.empty() || is_administrator(user->rights))) return Ok{};  // A superuser has no ACLs.
-  if (!user && user.error().code == Code::timeout) return user.error();
+  const auto is_admin = importing::sees_all_topics(cluster);
+  TRY(is_admin);
+  if (*is_admin) return Ok{};
   return Error{Code::denied,
                fmt::format("{} is no administrator of the {} cluster, and might miss settings; use a login "
                            "with the role admin",
-                           login->user, which)};
+                           cluster.options().security.login->user, which)};
 }
 
 std::string counts_text(const migrating::SettingsCopy::Counts& counts) {

@@ -41,6 +41,7 @@ constexpr RecordedCommand recorded_commands[] = {{"agent invite", "invite", Reco
                                                  {"fleet upgrade", "upgrade", RecordedWords::left_out},
                                                  {"import", "import", RecordedWords::left_out},
                                                  {"migrate", "migrate", RecordedWords::left_out},
+                                                 {"replay", "replay", RecordedWords::left_out},
                                                  {"agent replace-ca", "replace-ca", RecordedWords::left_out},
                                                  {"group seek", "seek", RecordedWords::group},
                                                  {"apply", "order", RecordedWords::left_out},

@@ -8,11 +8,12 @@
 
 namespace edgelog::ops::importing {
 
-Status Sender::add(const FileEvent& event, std::int64_t number) {
+Status Sender::add(const FileEvent& event, std::int64_t number, Headers more) {
   if (!key_.empty()) TRY(release(number, false));
   key_.assign(record_.site).append(1, '/').append(event.device);
   value_ = event.value;
   time_ms_ = event.time_ms;
+  more_ = std::move(more);
   return Ok{};
 }
 
@@ -23,12 +24,12 @@ Status Sender::release(std::int64_t passed, bool is_last) {
   const ImportProgress after{passed, sequence_ + batch_.count() + 1};
   const fmt::format_int time(time_ms_);
   const std::string mark = ends_batch ? fmt::format("{},{}", after.passed, after.stored) : std::string();
-  const record::HeaderView headers[] = {
-      {text::TimeHeaders::time_name, as_bytes(std::string_view(time.data(), time.size()))},
-      {text::TimeHeaders::clock_name, as_bytes(std::string_view("ok"))},
-      {text::import_header, as_bytes(record_.id)},
-      {progress_header, as_bytes(mark)}};
-  batch_.append(timestamp_ms_, as_bytes(key_), as_bytes(value_), std::span(headers).first(ends_batch ? 4 : 3));
+  headers_ = {{text::TimeHeaders::time_name, as_bytes(std::string_view(time.data(), time.size()))},
+              {text::TimeHeaders::clock_name, as_bytes(std::string_view("ok"))},
+              {text::import_header, as_bytes(record_.id)}};
+  for (const auto& [name, value] : more_) headers_.push_back({name, as_bytes(value)});
+  if (ends_batch) headers_.push_back({progress_header, as_bytes(mark)});
+  batch_.append(timestamp_ms_, as_bytes(key_), as_bytes(value_), headers_);
   if (!ends_batch) return Ok{};
   TRY(await_batch());
   std::swap(batch_, in_flight_);

@@ -16,8 +16,9 @@ class Sender {
   Sender(Cluster& cluster, const ImportRecord& record, ImportProgress from, std::size_t batch_bytes)
       : cluster_(cluster), record_(record), sequence_(from.stored), stored_(from.stored), batch_bytes_(batch_bytes) {}
 
-  // `number` counts the file's events from 0.
-  Status add(const FileEvent& event, std::int64_t number);
+  // `number` counts the file's events from 0. `more` are headers beside those of every import.
+  using Headers = std::vector<std::pair<const char*, std::string>>;
+  Status add(const FileEvent& event, std::int64_t number, Headers more = {});
   Status finish(std::int64_t events);
   std::int64_t stored() const { return stored_; }
 
@@ -37,7 +38,9 @@ class Sender {
   // One event is held back, because only the next call tells whether it is the last.
   std::string key_, value_;
   std::int64_t time_ms_ = 0;
-  std::future<Status> sending_;  // It is last, so that its destructor waits before the others run.
+  Headers more_;
+  std::vector<record::HeaderView> headers_;  // It keeps its memory.
+  std::future<Status> sending_;              // It is last, so that its destructor waits before the others run.
 };
 
 }  // namespace edgelog::ops::importing

@@ -8,6 +8,7 @@
 #include "common/refill/lost_reads.h"
 #include "common/text/history.h"
 #include "common/text/percent.h"
+#include "common/text/replayed.h"
 #include "connect/core/sheet.h"
 #include "connect/core/start.h"
 #include "connect/sink/record_time.h"
@@ -105,7 +106,8 @@ Status WebhookSink::deliver_records(const std::atomic<bool>& stop) {
     if (failing_.empty()) health_.busy();
     if (stop) return Error{Code::closed, "stopping"};
     // A webhook may act on what it gets, and would take imported history for news.
-    if (!text::is_history(reader_, record)) TRY(deliver(record));
+    if (!text::is_history(reader_, record) || text::is_replay_import(reader_.header(record, text::import_header)))
+      TRY(deliver(record));
     next_[reader_.place(record.place)] = record.offset + 1;
     failing_.erase(reader_.place(record.place));
     if (failing_.empty()) backoff_.succeeded();

@@ -128,7 +128,7 @@ void Translator::translate_one(const Payload& payload, bool retained) {
                           !trim_payload(as_text(payload.bytes)).starts_with('"');
   if (payload.json && plain_text) return message.refuse("not valid JSON");
   message.restarts = rule->sparkplug && Sparkplug::is_node_birth(topic_);
-  if (const JsonField* list = list_of_messages(*rule, object_)) return translate_list(*rule, *list);
+  if (const JsonField* list = list_of_messages(*rule, object_)) return translate_list(*rule, *list, payload.position);
   apply(*rule);
 }
 
@@ -167,7 +167,7 @@ void Translator::translate_missed_alarm() {
   topic_ = own_topic;
 }
 
-void Translator::translate_list(const TopicRule& rule, const JsonField& list) {
+void Translator::translate_list(const TopicRule& rule, const JsonField& list, std::size_t first_position) {
   if (observer_ != nullptr) observer_->on_message(rule, object_);
   Envelope envelope(rule, object_, list);
   const auto around = rule.sparkplug ? nullptr : std::make_shared<const AroundList>(around_list(object_, list));
@@ -181,7 +181,7 @@ void Translator::translate_list(const TopicRule& rule, const JsonField& list) {
     Translated& message = add_message({{}, element.size()});
     message.follows = numbered;
     message.around = around;
-    message.position = position;
+    message.position = first_position + position;
     message.element = element.substr(0, dead_letter_payload_max);
     if (element.size() > message_bytes_max_) {
       message.refuse(reason_too_large,
@@ -192,7 +192,7 @@ void Translator::translate_list(const TopicRule& rule, const JsonField& list) {
       message.refuse(reason);
       continue;
     }
-    envelope.add_envelope_fields(object_, position);
+    envelope.add_envelope_fields(object_, first_position + position);
     apply(rule);
   }
   object_.outer = nullptr;

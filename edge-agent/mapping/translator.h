@@ -35,6 +35,7 @@ struct Payload {
   bool json = false;            // it claims to be JSON, so plain text is a fault and not a bare value
   std::string_view fault = {};  // why its input could not read it; it becomes a dead letter
   bool converted = false;       // its input has turned it into UTF-8, so `charset` does not apply again
+  std::size_t position = 0;     // of the first element of its list, which in a dead letter is the only one
 };
 
 // One message: a payload, or one element of its list.
@@ -100,7 +101,7 @@ class Translator {
   void learn_models(const Payload& payload);
   std::string_view model_of(const TopicRule& rule, Translated& message);
   void translate_missed_alarm();
-  void translate_list(const TopicRule& rule, const JsonField& list);
+  void translate_list(const TopicRule& rule, const JsonField& list, std::size_t first_position);
   // Applies the rule to object_, for the last message. Events beyond the limit for one message get further ones.
   void apply(const TopicRule& rule);
   std::string size_fault(const TopicRule& rule, const Payload& payload) const;

@@ -6,7 +6,7 @@
 namespace edgelog::ops {
 
 // Adds a lost period for each agent, input and reason, from its first dead letter in the asked period to its last.
-// The cluster knows all topics.
+// It leaves out those that are replayed. The cluster knows all topics.
 Status add_dead_letters(Cluster& cluster, Coverage& coverage);
 
 }  // namespace edgelog::ops

@@ -10,6 +10,7 @@ namespace edgelog::ops {
 class ReplayRequests {
  public:
   void take(const EventView& record);  // of edgelog.undone
+  void clear() { by_reader_.clear(); }
   // By ascending id.
   const std::vector<ReplayRequest>& of(const ReplayReader& reader) const;
   const auto& all() const { return by_reader_; }
@@ -29,6 +30,7 @@ struct ReplayAnswer {
 class ReplayAnswers {
  public:
   void take(const EventView& record);  // of edgelog.workers
+  void clear() { by_reader_.clear(); }
   // By the request's id.
   const std::map<std::int64_t, ReplayAnswer>& of(const ReplayReader& reader) const;
 

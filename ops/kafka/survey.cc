@@ -6,6 +6,7 @@
 #include "common/uplink/names.h"
 #include "common/wire/metadata.h"
 #include "ops/kafka/brokers.h"
+#include "ops/kafka/replay_ledger.h"
 #include "ops/kafka/sites.h"
 #include "ops/kafka/topics.h"
 
@@ -99,8 +100,33 @@ void Survey::look_for_unmarked_viewers(Snapshot& snapshot) {
   snapshot.has_unmarked_viewers = has_unmarked_viewers_.value_or(false);
 }
 
+// A tally cannot take one letter back, so the letters are counted again.
+void Survey::forget_replayed_letters(Snapshot& snapshot) {
+  const auto is_for_letters = [](const Topic& topic) { return is_dead_letter_topic(topic.name); };
+  if (!parts_.losses || std::ranges::none_of(snapshot.topics, is_for_letters)) return;
+  const auto is_out_of_reach = [](const Topic& topic) {
+    return (topic.name == undone_topic || topic.name == workers_topic) && topic.sum(&Partition::offline) > 0;
+  };
+  if (std::ranges::any_of(snapshot.topics, is_out_of_reach)) return;
+  if (!replays_) replays_ = std::make_shared<ReplayLedger>(cluster_);
+  const auto has_news = replays_->read_on();
+  if (!has_news && has_news.error().code != Code::denied) snapshot.unreadable.push_back(has_news.error().what);
+  if (!has_news || !*has_news) return;
+  for (const Topic& topic : snapshot.topics)
+    if (is_dead_letter_topic(topic.name) && followed_.erase(topic.name) > 0) {
+      losses_.forget(topic.name);
+      caught_up_ = false;
+    }
+}
+
+bool Survey::is_settled(const std::string& topic, const EventView& record) {
+  if (topic == uplink::gaps_topic) return deleted_topics_.explains(json_, record);
+  return replays_ && is_dead_letter_topic(topic) && replays_->is_replayed(topic, record);
+}
+
 void Survey::read_fleet(Snapshot& snapshot) {
   forget_replaced(snapshot.topics);
+  forget_replayed_letters(snapshot);
   bool complete = true, knows_sites = true, has_read_alerts = true;
   // A move removes the agent's labels before it names the new site. Reading edgelog.watch before edgelog.sites never
   // pairs the new site with the old labels.
@@ -114,7 +140,7 @@ void Survey::read_fleet(Snapshot& snapshot) {
       if (watch) site_register_.add(json_, record);
       if (sites) note_declaration(record);
       if (sites) deleted_topics_.add(record);
-      if (topic.name == uplink::gaps_topic && deleted_topics_.explains(json_, record)) return true;
+      if (losses && is_settled(topic.name, record)) return true;
       if (alerts && record.key() == SiteRegister::mark_key) has_copied_mark_ = record.record.value.has_value();
       if (fleet)
         fleet_.add(record);

@@ -21,6 +21,8 @@ struct SurveyParts {
   bool workers = false;  // their announcements, from which ask_workers() takes the jobs
 };
 
+class ReplayLedger;
+
 class Survey {
  public:
   // Called during long reads with the topic and the offsets that are left; false gives up.
@@ -40,6 +42,8 @@ class Survey {
   void attribute_register(Snapshot& snapshot, bool complete, bool has_read_alerts);
   void look_for_unmarked_viewers(Snapshot& snapshot);
   void forget_replaced(const std::vector<Topic>& topics);
+  void forget_replayed_letters(Snapshot& snapshot);
+  bool is_settled(const std::string& topic, const EventView& record);
   Status read_on(const Topic& topic, const Reader::Visit& visit);
 
   Cluster& cluster_;
@@ -57,6 +61,7 @@ class Survey {
   DeletedTopics deleted_topics_;
   json::Reader json_;
   Losses losses_;
+  std::shared_ptr<ReplayLedger> replays_;  // null until there is a topic for dead letters
   std::set<std::string> command_topics_;
   Watched watched_;
   AlertLog alerts_{parts_.history};

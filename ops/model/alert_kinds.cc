@@ -151,7 +151,7 @@ constexpr FaultRow faults[] = {
     {"unheard", today, warning, "{} unable to hear for 15 min or more", "agent", "sites",
      "What devices send may be lost. Remove the cause that it names; `edgelog losses --site SITE` has each period."},
     {"dead_letters", later, warning, "Dead letters are arriving", "", "losses?show=dead_letters",
-     "Follow each reason: correct the device, mapping, destination or retention. The dead-letter topic has details."},
+     "Follow each reason: correct the device, mapping, query or destination, and run `edgelog replay`."},
     {"connector", today, warning, "{} not running", "connector", "connectors?show=attention", "Remove the cause that it names."},
     {"query", today, warning, "{} not running", "query", "queries?show=attention", "Remove the cause that it names."},
     {"connector_warning", later, warning, "{} running with a warning", "connector", "connectors", "Follow its advice."},
