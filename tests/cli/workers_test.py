@@ -56,6 +56,7 @@ def test_a_password_with_a_slash_is_refused_and_never_announced():
 def test_a_watched_worker_raises_alerts_everywhere_until_it_is_forgotten():
     world.start_console('--refresh', '200ms')
     watch = world.start('watch', world.bin / 'edgelog', 'watch', '--admin', f'127.0.0.1:{BASE + 802}', '--alert-after', '1s')
+    until(lambda: ready(f'http://127.0.0.1:{BASE + 802}'), watch.tail)
     worker = start_worker(failing_sink(), '--announce', 'server-1')
     until(lambda: 'archive' in alerts().get('connector', ''), worker.tail)
     until(lambda: 'connector' in [row['kind'] for row in world.rows('alert', 'list')], watch.tail)
