@@ -15,7 +15,8 @@ using TakeSteps = std::function<Status(std::string_view cells, std::span<const m
 // Gives those of the meter, for the name of a counter's field.
 using ReplacementsOf = std::function<std::span<const meter::Replacement>(const std::string& field)>;
 
-// Whether the row has a reading of one of the source's counters. Its time is then meter::booked_at() the event's.
+// Whether the row has a reading of one of the source's counters. If the SELECT groups rows, its time is then
+// meter::booked_at() the event's.
 bool has_counter_reading(const Source& source, const StoredRow& row);
 
 // `rows` are packed by pack_meter_row(). They reach `take` in the order of time, except that many thousand rows do not

@@ -7,6 +7,7 @@
 #include "streams/ask/partial_cells.h"
 #include "streams/ask/progress_line.h"
 #include "streams/engine/counter_columns.h"
+#include "streams/query/function_table.h"
 
 namespace edgelog::streams {
 namespace {
@@ -39,6 +40,25 @@ class MeterNumbers {
   std::vector<std::size_t> fields_;  // Each counter has two after the declared ones.
   std::vector<double> values_;
 };
+
+// A window function, and min() or max() of several arguments, keep the rows apart.
+bool is_aggregate_call(std::span<const Token> tokens) {
+  if (!tokens[0].is_name || !has_trait(tokens[0], Trait::aggregates) || !tokens[1].is("(")) return false;
+  int depth = 0;
+  for (std::size_t i = 1; i + 1 < tokens.size(); ++i) {
+    depth += static_cast<int>(tokens[i].is("(")) - static_cast<int>(tokens[i].is(")"));
+    if (depth == 1 && tokens[i].is(",") && has_trait(tokens[0], Trait::extreme)) return false;
+    if (depth == 0) return !tokens[i + 1].is("over");
+  }
+  return false;
+}
+
+bool groups_rows(const Query& query) {
+  const std::vector<Token> tokens = tokens_of(query.sql);
+  for (std::size_t i = 0; i + 1 < tokens.size(); ++i)
+    if (tokens[i].is("group") || is_aggregate_call(std::span(tokens).subspan(i))) return true;
+  return false;
+}
 
 // A reading at midnight closes the day before it. SQL groups by the row's time, so that has to lie in that day.
 const StoredRow* decode_at_booked_time(RowDecoder& decoder, const Source& source, const Event& event) {
@@ -136,6 +156,7 @@ Result<RunMaker::Made> RunMaker::decode(EventStore::Slice slice) const {
   RowDecoder decoder(query_, select_, period_);
   Made made(query_.windows);
   std::string reading;
+  const bool is_grouped = groups_rows(query_);
   const auto take = [&](const Event& event) -> Status {
     ++made.events;
     const bool has_counters = !query_.sources[event.source].counters.empty();
@@ -143,7 +164,8 @@ Result<RunMaker::Made> RunMaker::decode(EventStore::Slice slice) const {
       decoder.put_typed(event, made.runs.begin_row(event.source, event.key, event.time));
       return Ok{};
     }
-    const StoredRow* const row = decode_at_booked_time(decoder, query_.sources[event.source], event);
+    const StoredRow* const row =
+        is_grouped ? decode_at_booked_time(decoder, query_.sources[event.source], event) : decoder.decode(event);
     if (row == nullptr) return Ok{};
     if (!has_counters)
       made.runs.add(event.source, row->row);

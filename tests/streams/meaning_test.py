@@ -170,10 +170,7 @@ class Rewordings(live.TestCase):
         pick = self.chance.choice
         for n in range(60):
             fields = {'n': n % 9, 'kwh': 100 + n, 'state': pick([7, 'open', None]), 'lux': n % 5 or 'unavailable'}
-            # consumption() books a reading at a whole minute a millisecond earlier, so the events at whole hours have none.
-            has_reading = n % 2
-            fields['kwh'] = fields['kwh'] if has_reading else None
-            self.stage.send('t', fields, START + n * 37 * HOUR + has_reading * 1000, key='ams/a')
+            self.stage.send('t', fields, START + n * 37 * HOUR, key='ams/a')
         (self.folder / 'p.csv').write_text(PASSES)
         for value in VALUES:
             flags = '--table', f'p={self.folder}/p.csv', '--zone', pick(['America/Los_Angeles', 'Asia/Kolkata'])
