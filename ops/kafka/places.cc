@@ -6,19 +6,16 @@
 
 #include "common/base/hash.h"
 #include "common/json/builder.h"
-#include "common/text/numbers.h"
 #include "ops/kafka/follower.h"
 #include "ops/kafka/table_writer.h"
 #include "ops/kafka/undone.h"
+#include "ops/kafka/undone_entries.h"
 #include "ops/model/losses.h"
-#include "ops/model/object.h"
 
 namespace edgelog::ops {
 namespace {
 
 using PlacesByTopic = std::map<std::string, ErasedPlaces, std::less<>>;
-
-constexpr std::size_t record_places_max = 10'000, numbers_per_place = 3;
 
 // Two logins that differ in any of this may be shown different lists, or none.
 std::string identity_of_login(const ClusterOptions& login) {
@@ -35,19 +32,25 @@ bool may_have_erased_events(std::string_view topic) {
 }
 
 // A record's key is the hash of its value, so two writers that find the same places write one record.
-Status list_erased_places(Cluster& cluster, const std::string& topic, const ErasedPlaces& places) {
-  if (places.empty()) return Ok{};
-  TRY(ensure_table(cluster, undone_topic));
-  TableWriter writer(cluster, undone_topic);
+std::map<std::string, std::string> records_of_places(const std::string& topic, const ErasedPlaces& places) {
+  std::map<std::string, std::string> records;
   std::vector<std::string> numbers;
   for (const ErasedPlace& place : places) {
     for (const std::int64_t number : {place.partition, place.offset, place.time_ms})
       numbers.push_back(std::to_string(number));
     if (numbers.size() < record_places_max * numbers_per_place && place != *places.rbegin()) continue;
     const std::string value = json::Builder().integer("v", 1).text("topic", topic).array("places", numbers).json();
-    writer.put(fmt::format("{}{:016x}", erased_places_prefix, fnv1a(value)), value);
+    records[fmt::format("{}{:016x}", erased_places_prefix, fnv1a(value))] = value;
     numbers.clear();
   }
+  return records;
+}
+
+Status list_erased_places(Cluster& cluster, const std::string& topic, const ErasedPlaces& places) {
+  if (places.empty()) return Ok{};
+  TRY(ensure_table(cluster, undone_topic));
+  TableWriter writer(cluster, undone_topic);
+  for (const auto& [key, value] : records_of_places(topic, places)) writer.put(key, value);
   return writer.flush();
 }
 
@@ -55,14 +58,10 @@ struct PlaceList::State {
   explicit State(ClusterOptions its_login) : login(std::move(its_login)) {}
 
   bool take(const EventView& record) {
-    if (!record.key().starts_with(erased_places_prefix)) return true;
-    const Object told = Object::parse(json, record.value());
-    const auto numbers = told.array("places", record_places_max * numbers_per_place);
-    const auto number = [&](std::size_t index) { return text::number_in<std::int64_t>(numbers[index].raw); };
+    const UndoneEntry entry = parse_undone_entry(record.key(), record.value());
+    if (entry.places.empty()) return true;
     const std::lock_guard lock(places_mutex);
-    ErasedPlaces& of_topic = (read_anew ? *read_anew : places)[told.text("topic")];
-    for (std::size_t i = 0; i + 2 < numbers.size(); i += numbers_per_place)
-      of_topic.insert({number(i), number(i + 1), number(i + 2)});
+    (read_anew ? *read_anew : places)[entry.topic].insert(entry.places.begin(), entry.places.end());
     return true;
   }
 
@@ -107,7 +106,6 @@ struct PlaceList::State {
   std::optional<Cluster> cluster;
   std::optional<Follower> follower;
   std::optional<PlacesByTopic> read_anew;  // It replaces `places` once the list is read to its end.
-  json::Reader json;
   Instant current_until{};
   Status outcome = Ok{};
 

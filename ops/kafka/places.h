@@ -22,6 +22,8 @@ using ErasedPlaces = std::set<ErasedPlace>;
 // Of edgelog's own topics, only the dead letters hold events.
 bool may_have_erased_events(std::string_view topic);
 
+// As edgelog.undone has them, by key.
+std::map<std::string, std::string> records_of_places(const std::string& topic, const ErasedPlaces& places);
 // It may be repeated. The cluster knows all topics.
 Status list_erased_places(Cluster& cluster, const std::string& topic, const ErasedPlaces& places);
 

@@ -10,7 +10,7 @@
 namespace edgelog::streams {
 namespace {
 
-constexpr std::array<std::pair<std::string_view, std::int64_t Checkpoint::*>, 33> checkpoint_numbers{{
+constexpr std::array<std::pair<std::string_view, std::int64_t Checkpoint::*>, 40> checkpoint_numbers{{
     {"back", &Checkpoint::back},
     {"origin", &Checkpoint::origin},
     {"from", &Checkpoint::from},
@@ -44,10 +44,17 @@ constexpr std::array<std::pair<std::string_view, std::int64_t Checkpoint::*>, 33
     {"past_arrived", &Checkpoint::past_arrived},
     {"oldest", &Checkpoint::oldest},
     {"undone", &Checkpoint::undone},
+    {"obeyed", &Checkpoint::obeyed},
+    {"undo_from", &Checkpoint::undo_from},
+    {"undo_to", &Checkpoint::undo_to},
+    {"stale_from", &Checkpoint::stale_from},
+    {"stale_to", &Checkpoint::stale_to},
+    {"stale_at", &Checkpoint::stale_at},
+    {"replayed", &Checkpoint::replayed},
 }};
 
 // None of them needs escapes: they have only the characters of topics, queries, time zones and lists of plain names.
-constexpr std::array<std::pair<std::string_view, std::string Checkpoint::*>, 7> checkpoint_texts{{
+constexpr std::array<std::pair<std::string_view, std::string Checkpoint::*>, 8> checkpoint_texts{{
     {"carried", &Checkpoint::carried},
     {"backlog", &Checkpoint::backlog},
     {"writer", &Checkpoint::writer},
@@ -55,6 +62,7 @@ constexpr std::array<std::pair<std::string_view, std::string Checkpoint::*>, 7> 
     {"to", &Checkpoint::to},
     {"doubts", &Checkpoint::doubts},
     {"heard", &Checkpoint::heard},
+    {"tables", &Checkpoint::tables},
 }};
 
 // Also takes the separator after the number.

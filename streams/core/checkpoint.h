@@ -36,8 +36,10 @@ struct Checkpoint {
   std::int64_t rules = unstated;  // Query::strict; unstated before version 0.10
   // The records that made `dirty` are at this offset or later, and so tell which sites need the correction. -1: all do.
   std::int64_t late_from = -1;
-  // The dirty windows in this range are computed for all keys, and their results are no news; see Engine::recompute().
+  // The dirty windows in this range are computed for all keys, and their results are no news.
   Millis redo_from = 0, redo_to = 0;
+  // Those in this range have lost records, or gained replayed ones. Only the keys that depend on those are computed.
+  Millis undo_from = 0, undo_to = 0;
   Millis partial = no_time;  // Earlier windows lost records while they were open, so they get no further result.
   Millis began = 0;          // when the query first ran; 0: unknown
 
@@ -46,7 +48,14 @@ struct Checkpoint {
   std::int64_t past_from = -1;    // the offset of the first record of the past; -1: there was none
   Millis past_arrived = 0;        // and its timestamp
   Millis oldest = no_time;        // No record before that offset is older. no_time: unknown.
-  std::int64_t undone = -1;       // the next offset of edgelog.undone to obey; -1: no import has counted
+
+  // For what was taken back; see kafka/past_changes.h.
+  std::int64_t undone = -1;             // the next offset of edgelog.undone to take; -1: unknown
+  std::int64_t obeyed = 0;              // The results reflect all entries before this offset.
+  Millis stale_from = 0, stale_to = 0;  // Results with these times could not be computed again.
+  std::int64_t stale_at = 0;            // where the list ended when that last happened
+  std::string tables = {};              // the topic of each table, or nothing for a file, each followed by a comma
+  std::int64_t replayed = 0;            // the id of the last request of `edgelog replay` that is finished
 
   // For the queries that read this one's results; see core/chain.h.
   Millis done = no_time, due = no_time, ends = no_time;

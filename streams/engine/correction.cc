@@ -59,12 +59,24 @@ Status Correction::take(const Event& event, std::int64_t origin, Millis now, std
   return store_.relieve();
 }
 
+Status Correction::take_withdrawn(const Event& event, std::int64_t origin, Millis now) {
+  if (!earlier_ || !evaluator_.time_fault(event, now).empty()) return Ok{};
+  const bool started = event.time >= query_.start && event.offset >= origin;
+  std::string fault;
+  TRY(evaluator_.decode_for_all(event, started, fault, [&](const StoredRow& row) -> Status {
+    if (!pending_.overlaps(windows_reached(query_, query_.sources[row.source], event.time))) return Ok{};
+    return earlier_->add(query_.windows.pane_of(event.time), row, started);
+  }));
+  return earlier_->relieve();
+}
+
 void Correction::allow_for(Expiry expiry, bool by_site) {
   histories_.emplace(query_, std::move(expiry));
   if (by_site) late_.emplace().of_all.add(redo_);
 }
 
-void Correction::redo(Range windows) {
+void Correction::redo(Range windows, Range anew) {
+  anew_ = anew;
   redo_ = windows;
   causes_.past.add(windows);
 }
@@ -127,7 +139,8 @@ Status Correction::note_baseline(Millis window) {
 }
 
 Status Correction::correct_whole(Millis window) {
-  if (earlier_ && !redo_.has(window)) TRY(note_baseline(window));
+  // A window without rows has no result, whatever the tables say.
+  if (earlier_ && !anew_.has(window) && store_.next_to_run(window) == window) TRY(note_baseline(window));
   if (!late_ || late_->of_all.overlaps({window, window + 1}) || evaluator_.may_start_window(store_, window))
     return evaluator_.correct_window(store_, window, {});
   return evaluator_.correct_window(store_, window, [&](std::string_view key) { return late_->concerns(key, window); });

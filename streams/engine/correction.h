@@ -21,8 +21,8 @@ class Correction {
   // Before the first record. `by_site`: only the sites of the records that note() calls late are corrected, and each is
   // judged alone. Otherwise the caller gives up the windows before `complete_from`.
   void allow_for(Expiry expiry, bool by_site);
-  // Before the first record. `windows` is Engine::redo().
-  void redo(Range windows);
+  // Before the first record. They are Engine::redo() and Engine::anew().
+  void redo(Range windows, Range anew);
   // Before the first record, for a query with tables. Only the keys for which the late records make a difference are
   // corrected, and those whose results were written after the position_mark() `late_from`.
   void keep_to_dependent_keys(std::uint32_t late_from);
@@ -35,6 +35,8 @@ class Correction {
   Status take_written(const Output& result);
   // `origin` and `edited` are those of its partition's checkpoint.
   Status take(const Event& event, std::int64_t origin, Millis now, std::int64_t edited = 0, bool is_late = false);
+  // A record that was taken back, and on which earlier results rest. It tells which keys depend on it.
+  Status take_withdrawn(const Event& event, std::int64_t origin, Millis now);
 
   // Computes one window into the outbox; false if none is left.
   Result<bool> correct_next();
@@ -59,9 +61,9 @@ class Correction {
   Ranges pending_, unusable_;
   const std::string directory_;
   WindowStore store_;
-  std::optional<WindowStore> earlier_;  // the same rows without the late ones
+  std::optional<WindowStore> earlier_;  // the same rows without the late ones, and with the withdrawn ones
   std::uint32_t late_from_ = 0;
-  Range redo_;
+  Range redo_, anew_;
   Causes causes_;
   std::int64_t rejected_ = 0;
   std::string first_rejection_;

@@ -43,6 +43,7 @@ Engine::Engine(Evaluator& evaluator, const std::vector<Checkpoint>& checkpoints,
   for (const Checkpoint& checkpoint : checkpoints) {
     partial_ = std::max(partial_, checkpoint.partial);
     redo_ = hull_of(redo_, {checkpoint.redo_from, checkpoint.redo_to});
+    undo_ = hull_of(undo_, {checkpoint.undo_from, checkpoint.undo_to});
   }
   // An empty store has nothing to read or to keep, so this cannot fail.
   if (windows_) static_cast<void>(keep_from(std::max({open_, partial_, first_window_from(windows_, query_.start)})));
@@ -329,12 +330,14 @@ Result<bool> Engine::preview_next() {
   }
   const Millis window = next_open_to_run(store_, std::max({next_preview_, open_, partial_}));
   next_preview_ = window > previewed_until_ ? end_of_time : windows_.next(window);
+  are_previews_muted_ &= window <= previewed_until_;
   if (window > previewed_until_) return false;
   Millis known_until = no_time;
   for (const Input& input : inputs_) known_until = std::max(known_until, input.time + 1);
   const std::size_t first = evaluator_.outbox().results.size();
   TRY(evaluator_.run_early(store_, window, std::min(known_until, end_of_time - 1)));
   open_causes_.mark(evaluator_.outbox().results, first, window);
+  for (Output& result : std::span(evaluator_.outbox().results).subspan(first)) result.again |= are_previews_muted_;
   TRY(make_room());
   return true;
 }
@@ -365,6 +368,8 @@ Checkpoint Engine::checkpoint(std::size_t index) const {
   checkpoint.dirty = dirty_;
   checkpoint.redo_from = redo_.from;
   checkpoint.redo_to = redo_.to;
+  checkpoint.undo_from = undo_.from;
+  checkpoint.undo_to = undo_.to;
   checkpoint.first = store_.empty_from() == end_of_time ? no_time : store_.empty_from();
   return checkpoint;
 }

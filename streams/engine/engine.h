@@ -50,13 +50,23 @@ class Engine {
   Result<bool> correct_next();  // a closed window that has late records, and whose rows are still here
   Result<bool> preview_next();  // an open window, for `early`; after false, the next call starts another round
 
-  // The records with these times have changed, by other means than a late record. All results that rest on them are
-  // corrected or retracted, and marked as no news. True if the engine has rows of those times: the caller then has to
-  // commit at once, and make a new engine.
-  [[nodiscard]] bool recompute(Range times);
-  // The dirty windows in this range are of such a call. It shrinks to the part that is in `all_dirty`.
-  Range redo() const { return redo_; }
+  // Records with these times were taken back, or are replayed. The closed windows that rest on them are corrected, and
+  // their results are no news. Returns the windows that the records reach, also the open ones.
+  Range recompute(Range times);
+  // If so, the caller of recompute() has to commit at once, and make a new engine.
+  bool has_rows_of(Range windows) const { return !windows.empty() && windows.to > kept_from_; }
+  // The next engine reads the partition from this record on, for the sake of these windows.
+  void read_again(std::size_t input, std::int64_t offset, Range windows);
+  // The next round of early results is no news.
+  void mute_previews() { has_new_rows_ |= are_previews_muted_ = query_.early > 0; }
+  bool are_previews_muted() const { return are_previews_muted_; }
+  // The dirty windows in the first range are computed for the first time, and those in the second are of recompute().
+  // The third has both. Each shrinks to the part that is in `all_dirty`.
+  Range anew() const { return redo_; }
+  Range undo() const { return undo_; }
+  Range redo() const { return hull_of(redo_, undo_); }
   void narrow_redo(const Ranges& all_dirty);
+  void narrow_undo(const Ranges& all_dirty);
   // While it is true, the tables have to stay as they are; see Evaluator::note_baseline().
   bool has_baselines() { return !store_.windows_with_baseline().empty(); }
 
@@ -149,7 +159,8 @@ class Engine {
   Causes open_causes_;          // of the open windows, without regard to sites
   Millis news_pane_ = no_time;  // that was last added to them
   Ranges dirty_;
-  Range redo_;
+  Range redo_, undo_;
+  bool are_previews_muted_ = false;
   Millis partial_ = no_time;
   Counts counts_;
   std::uint64_t before_start_ = 0;  // late records for the windows of an earlier name

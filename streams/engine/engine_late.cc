@@ -10,6 +10,11 @@ namespace {
 // Judging a site alone takes a pass over the whole log, which a device with a wrong year must not cause all the time.
 constexpr Millis outage_max = Millis{366} * 24 * 3'600'000;
 
+Range dirty_part_of(Range windows, const Ranges& dirty) {
+  windows.from = dirty.first_from(windows.from).value_or(windows.to);
+  return windows.empty() ? Range{} : windows;
+}
+
 }  // namespace
 
 Status Engine::take_late_row(Arrival& arrival, Range reached) {
@@ -80,23 +85,29 @@ Result<Millis> Engine::mark_dirty(Range windows, std::string_view site, bool is_
   return windows.from;
 }
 
-bool Engine::recompute(Range times) {
-  if (!windows_ || evaluator_.uses_previous() || times.empty()) return false;
+Range Engine::recompute(Range times) {
+  if (!windows_ || evaluator_.uses_previous() || times.empty()) return {};
   Range reached;
   for (const Source& source : query_.sources)
     reached = hull_of(
         reached, {windows_reached(query_, source, times.from).from, windows_reached(query_, source, times.to - 1).to});
   if (query_.start != no_time) reached.from = std::max(reached.from, windows_.first_containing(query_.start));
   const Range closed{reached.from, std::min(reached.to, open_)};
+  if (closed.empty()) return reached;
   if (dirty_.empty()) begin_late_records();
   dirty_.add(closed);
-  if (!closed.empty()) redo_ = hull_of(redo_, closed);
-  return reached.to > kept_from_;
+  undo_ = hull_of(undo_, closed);
+  return reached;
 }
 
-void Engine::narrow_redo(const Ranges& all_dirty) {
-  redo_.from = all_dirty.first_from(redo_.from).value_or(redo_.to);
-  if (redo_.empty()) redo_ = {};
+void Engine::read_again(std::size_t input, std::int64_t offset, Range windows) {
+  std::deque<Need>& needs = inputs_[input].needs;
+  if (windows.to > open_ && (needs.empty() || offset < needs.front().offset))
+    needs.push_front({offset, windows.to, windows.to});
 }
+
+void Engine::narrow_redo(const Ranges& all_dirty) { redo_ = dirty_part_of(redo_, all_dirty); }
+
+void Engine::narrow_undo(const Ranges& all_dirty) { undo_ = dirty_part_of(undo_, all_dirty); }
 
 }  // namespace edgelog::streams

@@ -78,7 +78,7 @@ Status Corrector::begin() {
   const Millis end = std::min({*sourced_until, query_.windows.first_from(first + span_max_), engine_.kept_from()});
   correction_.emplace(evaluator_, engine_.dirty().take({first, end}), engine_.store().empty_from(),
                       task_.environment.data);
-  correction_->redo(engine_.redo());
+  correction_->redo(engine_.redo(), engine_.anew());
   is_continued_ = engine_.dirty().overlaps({no_time, engine_.kept_from()});
   LOG(info, "{}: reading {} again for {} windows from {} on", task_.name(), tables_ ? "the lake" : "the log",
       correction_->pending().count(query_.windows), show_time(first));
@@ -122,7 +122,7 @@ Status Corrector::start_input() {
     ahead = std::max(ahead, checkpoint.ahead);
   }
   const Range windows{correction_->pending().all().front().from, correction_->pending().all().back().to};
-  if (evaluator_.has_tables() && knows_late && hull_of(windows, engine_.redo()) != engine_.redo())
+  if (evaluator_.has_tables() && knows_late && hull_of(windows, engine_.anew()) != engine_.anew())
     correction_->keep_to_dependent_keys(position_mark(late_from_));
   TRY(choose_offsets(by_site, ahead));
   now_ = io::wall_now().value();
@@ -142,16 +142,16 @@ Status Corrector::start_log() {
 }
 
 Status Corrector::take_event(const Input& input, const Event& event, const std::optional<Delivery>& delivery) {
-  const auto counts = imports_.counts(input.index, event);
-  if (!counts || !*counts) return counts ? Status(Ok{}) : Status(counts.error());
+  const bool is_replayed = changes_.replayed().contains({input.index, event.offset});
   const bool is_late = event.offset >= input.late_from;
   correction_->note(event, is_late, delivery);
-  return correction_->take(event, input.origin, now_, input.edited, is_late);
+  return correction_->take(event, input.origin, now_, input.edited, is_late || is_replayed);
 }
 
 Status Corrector::take_result(const Record& record) {
   if (reader_->header(record, task_header) != task_.name()) return Ok{};
-  const Output result = result_of(*reader_, record);
+  Output result = result_of(*reader_, record);
+  result.is_erased = changes_.list().hides(*reader_, record);
   if (unseen_.has(result.time)) unseen_.to = result.time;
   return correction_->take_written(result);
 }
@@ -159,15 +159,21 @@ Status Corrector::take_result(const Record& record) {
 Status Corrector::take(const Record& record) {
   if (phase_ == Phase::results) return take_result(record);
   if (tables_ && tables_->repeats(*reader_, record)) return Ok{};
-  return take_event(inputs_.at(reader_->place(record.place)), event_of(query_, *reader_, record),
-                    reads_all_ ? std::optional(delivery_of(*reader_, record)) : std::nullopt);
+  const Input& input = inputs_.at(reader_->place(record.place));
+  const Event event = event_of(query_, *reader_, record);
+  if (!changes_.counts(input.index, event))
+    return changes_.is_being_withdrawn(input.index, event) ? correction_->take_withdrawn(event, input.origin, now_)
+                                                           : Ok{};
+  if (record.offset < input.cut) return Ok{};
+  return take_event(input, event, reads_all_ ? std::optional(delivery_of(*reader_, record)) : std::nullopt);
 }
 
 Status Corrector::take_row(const Event& event) {
   const std::vector<const Input*>& of_topic = by_source_[event.source];
   const auto partition = static_cast<std::size_t>(event.partition);
   if (partition >= of_topic.size() || of_topic[partition] == nullptr) return Ok{};
-  return take_event(*of_topic[partition], event, std::nullopt);
+  const Input& input = *of_topic[partition];
+  return changes_.counts(input.index, event) ? take_event(input, event, std::nullopt) : Ok{};
 }
 
 Status Corrector::step_lake() {

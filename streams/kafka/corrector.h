@@ -7,7 +7,7 @@
 #include <optional>
 
 #include "streams/engine/correction.h"
-#include "streams/kafka/imports.h"
+#include "streams/kafka/past_changes.h"
 #include "streams/kafka/retention.h"
 
 namespace edgelog::streams {
@@ -15,14 +15,14 @@ namespace edgelog::streams {
 class Corrector {
  public:
   Corrector(const Assignment& task, Engine& engine, Evaluator& evaluator, Retention& retention, Lake& lake,
-            Imports& imports)
+            PastChanges& changes)
       : task_(task),
         query_(task.query),
         engine_(engine),
         evaluator_(evaluator),
         retention_(retention),
         lake_(lake),
-        imports_(imports) {}
+        changes_(changes) {}
 
   // `late_records`: some have arrived since the last call.
   bool due(bool late_records);
@@ -44,6 +44,7 @@ class Corrector {
   struct Input {
     std::size_t index = 0;
     std::int64_t origin = 0, edited = 0, late_from = 0;
+    std::int64_t cut = 0;  // The lake gives the records before this offset.
   };
 
   // corrector_plan.cc
@@ -76,7 +77,7 @@ class Corrector {
   Evaluator& evaluator_;
   Retention& retention_;
   Lake& lake_;
-  Imports& imports_;
+  PastChanges& changes_;
   std::unique_ptr<LakePass> tables_;  // null if the log alone is read
   std::unique_ptr<KafkaReader> reader_;
   std::optional<Correction> correction_;

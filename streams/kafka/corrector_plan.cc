@@ -50,10 +50,15 @@ Status Corrector::choose_offsets(bool by_site, Millis ahead) {
   const auto ends = tables_ ? offsets_from(*reader_, task_.inputs, end_of_time) : until_;
   TRY(from);
   TRY(ends);
-  for (const auto& [place, input] : inputs_) {
+  // Only the log still has the records that were taken back.
+  const bool seeks_withdrawn = evaluator_.has_tables() && changes_.is_working();
+  for (auto& [place, input] : inputs_) {
     std::int64_t& offset = from_[place] = from->at(place);
     // If retention has passed the cut, the scan fails, and the next one has a newer version of the table.
-    if (tables_ && tables_->has(place.topic)) offset = tables_->cut(place);
+    if (tables_ && tables_->has(place.topic)) {
+      input.cut = tables_->cut(place);
+      offset = seeks_withdrawn ? std::min(offset, input.cut) : input.cut;
+    }
     if (margin_before(query_, place.topic) + query_.silence == 0) offset = std::max(offset, input.origin);
     until_[place] = ends->at(place);
   }

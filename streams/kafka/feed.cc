@@ -24,13 +24,13 @@ bool is_correction_or_early(const KafkaReader& reader, const Record& record, con
 
 }  // namespace
 
-Feed::Feed(const Assignment& task, KafkaReader& reader, Engine& engine, Upstream& upstream, Imports& imports,
+Feed::Feed(const Assignment& task, KafkaReader& reader, Engine& engine, Upstream& upstream, PastChanges& changes,
            bool in_time_order)
     : task_(task),
       reader_(reader),
       engine_(engine),
       upstream_(upstream),
-      imports_(imports),
+      changes_(changes),
       generation_(reader.generation()),
       outages_(reader.outages()),
       partitions_(task.inputs.size()) {
@@ -113,9 +113,7 @@ Status Feed::take_records(const std::function<Status()>& between) {
       inputs_.push_back(index_of(reader_.place(static_cast<std::uint32_t>(inputs_.size()))));
     const std::size_t input = inputs_[record.place];
     Event event = event_of(task_.query, reader_, record);
-    const auto counts = imports_.counts(input, event);
-    TRY(counts);
-    if (!*counts || (restored_ && restored_->repeats(reader_, record))) continue;
+    if (!changes_.counts(input, event) || (restored_ && restored_->repeats(reader_, record))) continue;
     if (!task_.query.windows && event.has_headers) note_what_is_passed_on(input, record, event);
     if (event.revision && upstream_.note(input, record, event)) follow_new_writer();
     if (merge_)

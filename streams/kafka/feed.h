@@ -8,8 +8,8 @@
 
 #include "streams/core/replay.h"
 #include "streams/engine/engine.h"
-#include "streams/kafka/imports.h"
 #include "streams/kafka/lineage.h"
+#include "streams/kafka/past_changes.h"
 #include "streams/kafka/time_merge.h"
 #include "streams/kafka/upstream.h"
 #include "streams/lake/lake_pass.h"
@@ -19,7 +19,7 @@ namespace edgelog::streams {
 class Feed {
  public:
   // `in_time_order`: the results depend on the order of records from different partitions.
-  Feed(const Assignment& task, KafkaReader& reader, Engine& engine, Upstream& upstream, Imports& imports,
+  Feed(const Assignment& task, KafkaReader& reader, Engine& engine, Upstream& upstream, PastChanges& changes,
        bool in_time_order);
 
   // Before the first step. `send` empties the outbox, as Replay::turns_at() requires.
@@ -75,7 +75,7 @@ class Feed {
   KafkaReader& reader_;
   Engine& engine_;
   Upstream& upstream_;
-  Imports& imports_;
+  PastChanges& changes_;
   std::unique_ptr<LakePass> restored_;
   Replay* replay_ = nullptr;
   Lineage* lineage_ = nullptr;

@@ -155,7 +155,8 @@ void LakeStart::withhold_incomplete(Checkpoints& checkpoints, const std::vector<
   for (Checkpoint& checkpoint : checkpoints) checkpoint.partial = std::max(checkpoint.partial, partial);
 }
 
-Result<std::unique_ptr<LakePass>> LakeStart::restore(Engine& engine, Imports& imports, const std::atomic<bool>& stop) {
+Result<std::unique_ptr<LakePass>> LakeStart::restore(Engine& engine, PastChanges& changes,
+                                                     const std::atomic<bool>& stop) {
   if (!tables_) return std::unique_ptr<LakePass>();
   LOG(info, "{}: the log has deleted records that it needs; reading them from the lake", task_.name());
   const Millis now = io::wall_now().value();
@@ -165,9 +166,7 @@ Result<std::unique_ptr<LakePass>> LakeStart::restore(Engine& engine, Imports& im
         task_.inputs, [&](const Place& place) { return place.partition == event.partition && place.topic == topic; });
     if (found == task_.inputs.end()) return Ok{};
     const auto input = static_cast<std::size_t>(found - task_.inputs.begin());
-    const auto counts = imports.counts(input, event);
-    TRY(counts);
-    return *counts ? engine.restore(input, event, now) : Ok{};
+    return changes.counts(input, event) ? engine.restore(input, event, now) : Ok{};
   };
   tables_->start({first_open_, now + day_ms});
   for (Result<bool> more = true; !more || *more; more = tables_->step(take)) {

@@ -5,7 +5,7 @@
 #include <vector>
 
 #include "streams/engine/engine.h"
-#include "streams/kafka/imports.h"
+#include "streams/kafka/past_changes.h"
 #include "streams/lake/lake.h"
 
 namespace edgelog::streams {
@@ -19,7 +19,7 @@ class LakeStart {
   // fails while such a lake is down.
   Status plan(std::vector<Checkpoint>& checkpoints, const Positions& first, bool has_offsets);
   // Fills the open windows of the engine that has those checkpoints. Returns the tables that it has read, or null.
-  Result<std::unique_ptr<LakePass>> restore(Engine& engine, Imports& imports, const std::atomic<bool>& stop);
+  Result<std::unique_ptr<LakePass>> restore(Engine& engine, PastChanges& changes, const std::atomic<bool>& stop);
 
  private:
   using Checkpoints = std::vector<Checkpoint>;

@@ -30,8 +30,14 @@ Result<Checkpoint> read_for_resuming(std::int64_t offset, const std::string& met
 
 class Resumption {
  public:
-  Resumption(const Assignment& task, KafkaReader& reader, Select& select, const InputIds& ids)
-      : task_(task), query_(task.query), reader_(reader), select_(select), ids_(ids), edits_(task, reader) {}
+  Resumption(const Assignment& task, KafkaReader& reader, Select& select, const InputIds& ids, const UndoneList& undone)
+      : task_(task),
+        query_(task.query),
+        reader_(reader),
+        select_(select),
+        ids_(ids),
+        undone_(undone),
+        edits_(task, reader) {}
 
   Result<Checkpoints> run(const rdkafka::GroupOffsets& stored, ResultMarks& marks, LakeStart& lake, Outbox& outbox,
                           const std::atomic<bool>& stop) {
@@ -103,7 +109,7 @@ class Resumption {
       for (const std::string& topic : unread_topics_)
         has_replaced_topic_ |= ids_.is_replaced(topic, reader_.header(record, inputs_header));
     }
-    if (!select_.uses_previous()) return Ok{};
+    if (!select_.uses_previous() || undone_.hides(reader_, record)) return Ok{};
     // Records without the header are accepted: that is how an operator corrects a total.
     if (writer.empty() || writer == task_.name()) return select_.previous().remember(result);
     return Error{Code::invalid, fmt::format("{}: to: topic {} has results of {}; a query with previous() needs a topic "
@@ -189,7 +195,7 @@ class Resumption {
   }
 
   // What a query without results has not counted yet, no correction can miss. One that has lost its offsets may have
-  // counted any import.
+  // counted anything that was taken back.
   void note_beginnings(const rdkafka::GroupOffsets& stored) {
     const bool has_lost_offsets = stored.empty() && newest_result_ != no_time;
     for (std::size_t i = 0; i < checkpoints_.size(); ++i) {
@@ -377,6 +383,7 @@ class Resumption {
   KafkaReader& reader_;
   Select& select_;
   const InputIds& ids_;
+  const UndoneList& undone_;
   Edits edits_;
   std::set<std::string> unread_topics_;  // the inputs without any checkpoint, if windows can be corrected
   bool has_replaced_topic_ = false;      // Results came from an earlier topic with the name of one of these.
@@ -389,8 +396,8 @@ class Resumption {
 
 Result<std::vector<Checkpoint>> resume(const Assignment& task, KafkaReader& reader, const rdkafka::GroupOffsets& stored,
                                        Select& select, const InputIds& ids, ResultMarks& marks, LakeStart& lake,
-                                       Outbox& outbox, const std::atomic<bool>& stop) {
-  return Resumption(task, reader, select, ids).run(stored, marks, lake, outbox, stop);
+                                       const UndoneList& undone, Outbox& outbox, const std::atomic<bool>& stop) {
+  return Resumption(task, reader, select, ids, undone).run(stored, marks, lake, outbox, stop);
 }
 
 }  // namespace edgelog::streams

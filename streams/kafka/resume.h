@@ -14,6 +14,6 @@ namespace edgelog::streams {
 // reported in `outbox`.
 Result<std::vector<Checkpoint>> resume(const Assignment& task, KafkaReader& reader, const rdkafka::GroupOffsets& stored,
                                        Select& select, const InputIds& ids, ResultMarks& marks, LakeStart& lake,
-                                       Outbox& outbox, const std::atomic<bool>& stop);
+                                       const UndoneList& undone, Outbox& outbox, const std::atomic<bool>& stop);
 
 }  // namespace edgelog::streams

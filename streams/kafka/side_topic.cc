@@ -8,7 +8,7 @@ namespace edgelog::streams {
 
 Status SideTopic::read_on(const Scan::Take& take, const std::atomic<bool>& stop) {
   if (!reader_) {
-    auto reader = open_reader(task_.environment.kafka, task_.query);
+    auto reader = open_reader(kafka_, query_);
     TRY(reader);
     reader_ = std::move(*reader);
   }
@@ -27,7 +27,7 @@ Status SideTopic::read_on(const Scan::Take& take, const std::atomic<bool>& stop)
     if (stop) return Error{Code::closed, "stopped"};
     TRY(scan->step(take, milliseconds(100)));
   }
-  position_ = ends->end;
+  if (scan->done()) position_ = ends->end;
   return reader_->read_from({});
 }
 

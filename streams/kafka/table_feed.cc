@@ -35,7 +35,8 @@ Status TableFeed::step() {
 // A bad row is no dead letter, because every start of every task would repeat it.
 Status TableFeed::apply(const Record& record) {
   if (text::is_history(*reader_, record)) return Ok{};
-  Status status = table_.apply(record.key.value_or(""), record.value);
+  // An erased row has replaced the earlier ones of its key, so those must not return.
+  Status status = table_.apply(record.key.value_or(""), undone_.hides(*reader_, record) ? std::nullopt : record.value);
   const std::hash<std::string_view> hash;
   const std::size_t row = hash(record.key.value_or(""));
   left_out_.erase(row);

@@ -4,13 +4,14 @@
 #include <memory>
 #include <string>
 
-#include "streams/kafka/scan.h"
+#include "streams/kafka/undone_list.h"
 
 namespace edgelog::streams {
 
 class TableFeed {
  public:
-  TableFeed(const TableSpec& spec, Table& table) : spec_(spec), table_(table) {}
+  TableFeed(const TableSpec& spec, Table& table, const UndoneList& undone)
+      : spec_(spec), table_(table), undone_(undone) {}
 
   // Reads the topic to its end, so that no record is joined with half a table.
   Status open(const KafkaSettings& kafka, const Query& query, const std::atomic<bool>& stop);
@@ -24,6 +25,7 @@ class TableFeed {
 
   const TableSpec& spec_;
   Table& table_;
+  const UndoneList& undone_;
   std::unique_ptr<KafkaReader> reader_;
   std::uint64_t generation_ = 0, rejected_ = 0;
   std::map<std::size_t, std::string> left_out_;  // reasons, by the hash of the row's key

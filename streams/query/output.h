@@ -43,6 +43,7 @@ struct Output {
   std::uint64_t source = 0;  // without windows: names the result of another query's window that it stems from; 0: none
   Millis absence = 0;        // see absence_header; 0: it rests on no missing event
   bool again = false;        // Only records of the past have caused it, so it gets again_header.
+  bool is_erased = false;    // It was read back from the result topic, where readers no longer see it.
 };
 
 // Its `time` and `strict`, such as "event,strict" or "record,lenient".

@@ -4,6 +4,7 @@
 #include "common/text/history.h"
 #include "common/worker/wait.h"
 #include "streams/engine/relay.h"
+#include "streams/kafka/undone_list.h"
 #include "streams/runtime/kept_results.h"
 
 namespace edgelog::streams {
@@ -11,6 +12,9 @@ namespace {
 
 // The leader epoch in which a position was checked is stored like a position, under a name that no topic can have.
 Place epoch_place(const Place& place) { return {place.topic + " epoch", place.partition}; }
+
+// So is the last entry of edgelog.undone that has erased results, of those that the file lacks.
+Place erasure_place() { return {"erased until", 0}; }
 
 // Takes the epochs out of `stored`, and tells whether a restore has taken one of its positions away since.
 Result<bool> lost_to_restore(KafkaReader& reader, const std::vector<Place>& places, Positions& stored) {
@@ -25,12 +29,14 @@ Result<bool> lost_to_restore(KafkaReader& reader, const std::vector<Place>& plac
   return lost;
 }
 
-Status seek_kept(KafkaReader& reader, const std::vector<Place>& places, KeptResults& kept) {
+Status seek_kept(KafkaReader& reader, const std::vector<Place>& places, KeptResults& kept, std::int64_t erased_until) {
   auto from = offsets_from(reader, places, no_time), ends = offsets_from(reader, places, end_of_time),
        stored = kept.positions();
   for (const auto* positions : {&from, &ends, &stored})
     if (!*positions) return positions->error();
-  Positions epochs;
+  Positions epochs{{erasure_place(), erased_until}};
+  const auto obeyed = stored->extract(erasure_place());
+  const bool has_erased = (obeyed.empty() ? no_entry : obeyed.mapped()) != erased_until;
   for (const Place& place : places) {
     const auto epoch = reader.leader_epoch(place);
     if (!epoch) return epoch.error();
@@ -41,7 +47,7 @@ Status seek_kept(KafkaReader& reader, const std::vector<Place>& places, KeptResu
   const bool other_topic = std::any_of(stored->begin(), stored->end(), [&](const auto& next) {
     return !ends->contains(next.first) || next.second > ends->at(next.first);
   });
-  if (other_topic || *restored) {
+  if (other_topic || *restored || has_erased) {
     TRY(kept.clear());
     stored->clear();
   }
@@ -58,15 +64,25 @@ Output result_to_keep(const KafkaReader& reader, const Record& record) {
   return std::move(*relayed);
 }
 
-Status copy_batch(const Query& query, KafkaReader& reader, KeptResults& kept, std::uint64_t outages) {
+Status copy_batch(const Query& query, KafkaReader& reader, KeptResults& kept, const UndoneList& undone,
+                  std::uint64_t outages) {
   std::vector<Record> records;
   reader.poll(10 * poll_records, poll_bytes, milliseconds(200), records);
   if (records.empty() || reader.outages() != outages) return Ok{};
   std::vector<Output> results;
   for (const Record& record : records)
-    if (record.value && written_by(query, reader, record) && !text::is_history(reader, record))
+    if (record.value && written_by(query, reader, record) && !text::is_history(reader, record) &&
+        (is_retraction(*record.value) || !undone.hides(reader, record)))
       results.push_back(result_to_keep(reader, record));
   return kept.store(results, reader.positions(), io::wall_now().value());
+}
+
+// Returns whether it has changed.
+bool update_erased_until(const Query& query, UndoneList& undone, std::int64_t& erased_until) {
+  const std::int64_t before = erased_until;
+  for (const UndoneList::Change& change : undone.take_changes())
+    if (change.topic == query.to && !change.places.empty()) erased_until = change.entry;
+  return erased_until != before;
 }
 
 }  // namespace
@@ -78,7 +94,10 @@ Status keep_results(const Environment& environment, const Query& query, worker::
   const auto opened = open_reader(environment.kafka, query);
   if (!opened) return opened.error();
   KafkaReader& reader = **opened;
+  UndoneList undone(environment.kafka, query);
+  TRY(undone.read_on(reader, stop));
   std::uint64_t generation = 0, outages = 0;
+  std::int64_t erased_until = no_entry;
   while (!stop) {
     const auto places = reader.partitions(query.to);
     if (!places) {
@@ -87,13 +106,15 @@ Status keep_results(const Environment& environment, const Query& query, worker::
       continue;
     }
     const bool was_down = std::exchange(outages, reader.outages()) != reader.outages();
-    if (std::exchange(generation, reader.generation()) != reader.generation() || was_down ||
+    undone.follow(reader, stop);
+    const bool has_erased = update_erased_until(query, undone, erased_until);
+    if (std::exchange(generation, reader.generation()) != reader.generation() || was_down || has_erased ||
         places->size() != reader.positions().size())
-      TRY(seek_kept(reader, *places, kept));
+      TRY(seek_kept(reader, *places, kept, erased_until));
     job.set_state("running", "");
-    for (const Instant end = io::boottime_now() + seconds(10);
+    for (const Instant end = io::boottime_now() + seconds(2);
          !stop && outages == reader.outages() && io::boottime_now() < end;)
-      TRY(copy_batch(query, reader, kept, outages));
+      TRY(copy_batch(query, reader, kept, undone, outages));
   }
   return Ok{};
 }

@@ -12,6 +12,7 @@ constexpr std::size_t answer_bytes_max = 16 << 20;
 constexpr const char* kept_schema = R"SQL(
 PRAGMA journal_mode = WAL;
 PRAGMA synchronous = NORMAL;
+PRAGMA secure_delete = ON;
 PRAGMA user_version = 1;
 CREATE TABLE IF NOT EXISTS results (key TEXT NOT NULL, time_ms INTEGER NOT NULL, value TEXT NOT NULL);
 CREATE INDEX IF NOT EXISTS results_by_key ON results (key, time_ms);
@@ -69,7 +70,10 @@ Result<Positions> KeptResults::positions() {
   return positions;
 }
 
-Status KeptResults::clear() { return database_.execute("BEGIN; DELETE FROM results; DELETE FROM positions; COMMIT"); }
+Status KeptResults::clear() {
+  return database_.execute(
+      "BEGIN; DELETE FROM results; DELETE FROM positions; COMMIT; PRAGMA wal_checkpoint(TRUNCATE)");
+}
 
 Status KeptResults::store(const std::vector<Output>& results, const Positions& positions, Millis now) {
   auto replace = database_.prepare("DELETE FROM results WHERE key = ? AND time_ms = ?");

@@ -34,6 +34,15 @@ std::string carried_names(const std::vector<ResultField>& columns) {
 
 }  // namespace
 
+Status Task::open_tables() {
+  TRY(undone_.read_on(*reader_, stop_));
+  for (std::size_t i = 0; i < query_.tables.size(); ++i)
+    if (!query_.tables[i].topic.empty())
+      TRY(tables_.emplace_back(query_.tables[i], select_->table(i), undone_)
+              .open(task_.environment.kafka, query_, stop_));
+  return Ok{};
+}
+
 Status Task::open() {
   const Environment& environment = task_.environment;
   auto select = open_select(query_, environment.data, stop_);
@@ -42,9 +51,7 @@ Status Task::open() {
   auto reader = open_reader(environment.kafka, query_);
   if (!reader) return reader.error();
   reader_ = std::move(*reader);
-  for (std::size_t i = 0; i < query_.tables.size(); ++i)
-    if (!query_.tables[i].topic.empty())
-      TRY(tables_.emplace_back(query_.tables[i], select_->table(i)).open(environment.kafka, query_, stop_));
+  TRY(open_tables());
 
   TRY(publisher_.emplace(task_, *reader_, select_->uses_previous()).open(stop_));
   for (const ResultField& column : select_->columns()) {
@@ -57,31 +64,40 @@ Status Task::open() {
   if (!stored) return stored.error();
   LakeStart lake(task_, *reader_, lake_);
   const auto checkpoints = resume(task_, *reader_, *stored, *select_, publisher_->input_ids(), publisher_->marks(),
-                                  lake, evaluator_->outbox(), stop_);
+                                  lake, undone_, evaluator_->outbox(), stop_);
   if (!checkpoints) return checkpoints.error();
   doubts_.emplace(*evaluator_, *checkpoints, stored->empty() && query_.start_latest ? io::wall_now().value() : no_time);
-  TRY(start_engine(*checkpoints, lake));
+  TRY(start_engine(*checkpoints, lake, stored->empty() && checkpoints->front().undone < 0));
+  TRY(start_replays(*checkpoints, stored->empty()));
   is_read_ = environment.links()->is_read(query_.name);
   return commit();  // fixes the place that start = "latest" means
 }
 
-Status Task::start_engine(const std::vector<Checkpoint>& checkpoints, LakeStart& lake) {
-  imports_.emplace(task_, select_->uses_previous(), checkpoints, stop_);
+Status Task::start_replays(const std::vector<Checkpoint>& checkpoints, bool is_new) {
+  letters_.emplace(
+      LetterReplay::Parts{task_, *engine_, *evaluator_, *publisher_, *changes_, [this] { return send(); }, stop_},
+      checkpoints);
+  return is_new ? letters_->skip_earlier_requests() : Ok{};
+}
+
+Status Task::start_engine(const std::vector<Checkpoint>& checkpoints, LakeStart& lake, bool is_new) {
+  changes_.emplace(task_, undone_, select_->uses_previous(), checkpoints, is_new, stop_);
   engine_.emplace(*evaluator_, checkpoints, task_.environment.data,
                   [this] { return retention_.correctable_from(*engine_, lake_); });
   engine_->read_in_passes(backlog_);
+  if (changes_->is_working()) engine_->mute_previews();
   if (query_.early > 0) TRY(read_early_results());
-  auto restored = lake.restore(*engine_, *imports_, stop_);
+  auto restored = lake.restore(*engine_, *changes_, stop_);
   TRY(restored);
   upstream_.emplace(task_, *reader_, checkpoints);
-  feed_.emplace(task_, *reader_, *engine_, *upstream_, *imports_, !query_.windows && select_->uses_previous());
+  feed_.emplace(task_, *reader_, *engine_, *upstream_, *changes_, !query_.windows && select_->uses_previous());
   feed_->skip_repeats_of(std::move(*restored));
   publisher_->replay() = Replay(checkpoints, static_cast<bool>(query_.windows));
   TRY(publisher_->lineage().resume(checkpoints));
   feed_->follow(
       publisher_->replay(), publisher_->lineage(), [this] { return send(); },
       [this](Millis window) { return recall_relayed(window); });
-  corrector_.emplace(task_, *engine_, *evaluator_, retention_, lake_, *imports_);
+  corrector_.emplace(task_, *engine_, *evaluator_, retention_, lake_, *changes_);
   return Ok{};
 }
 
@@ -93,7 +109,9 @@ Status Task::read_early_results() {
   if (!scan) return scan.error();
   const auto take = [&](const Record& record) -> Status {
     if (reader_->header(record, task_header) != task_.name()) return Ok{};
-    return engine_->take_written(result_of(*reader_, record));
+    Output result = result_of(*reader_, record);
+    result.is_erased = undone_.hides(*reader_, record);
+    return engine_->take_written(result);
   };
   return scan->finish(take, stop_);
 }
@@ -137,21 +155,46 @@ Status Task::run(const Report& report) {
   return commit();
 }
 
-// A correction that is under way has the earlier records too.
-void Task::recompute(Range times) {
-  const bool is_in_engine = engine_->recompute(times);
-  has_stale_rows_ |= is_in_engine || corrector_->active();
-}
-
-Status Task::obey_undos() {
-  const auto undone = imports_->take_undone();
-  TRY(undone);
-  for (const Range times : *undone) recompute(times);
+// A correction that is under way may have read the records too.
+Status Task::follow_changes() {
+  if (feed_->problem().empty()) undone_.follow(*reader_, stop_);
+  const Ranges dirty = engine_->dirty();
+  auto needs_restart = changes_->take_entries(*engine_);
+  if (needs_restart && !*needs_restart && !corrector_->active()) needs_restart = replay_letters();
+  TRY(needs_restart);
+  has_stale_rows_ = *needs_restart || (corrector_->active() && engine_->dirty() != dirty);
   return Ok{};
 }
 
+Result<bool> Task::replay_letters() {
+  if (feed_->problem().empty() && letters_->is_due()) {
+    TRY(commit());
+    if (auto needs_restart = letters_->begin(); !needs_restart || *needs_restart) return needs_restart;
+  }
+  if (!letters_->is_open() || !has_corrected_changes()) return false;
+  TRY(send());
+  TRY(letters_->finish());
+  TRY(commit());
+  return false;
+}
+
+bool Task::has_corrected_changes() const {
+  return !has_stale_rows_ && !engine_->are_previews_muted() && !corrector_->dirty().overlaps(engine_->undo());
+}
+
+// Whatever keeps a window from being computed again raises a doubt.
+void Task::note_doubts() {
+  const Range undo = engine_->undo();
+  for (const Doubt& doubt : evaluator_->outbox().doubts) {
+    const Range stale{std::max(doubt.times.from, undo.from), std::min(doubt.times.to, undo.to)};
+    if (changes_->is_working()) changes_->note_stale(stale);
+    letters_->note_stale(stale);
+  }
+  doubts_->report(io::wall_now().value());
+}
+
 Status Task::step() {
-  TRY(obey_undos());
+  TRY(follow_changes());
   if (has_stale_rows_) return Ok{};
   if (!engine_->has_baselines()) {
     TRY(select_->refresh_tables());
@@ -225,6 +268,11 @@ Status Task::correct_from_log() {
   return Ok{};
 }
 
+bool Task::is_awaited_by_command(Duration age) const {
+  if (changes_->is_working()) return has_corrected_changes();
+  return age >= commit_clock && changes_->is_recent() && has_moved();
+}
+
 Status Task::deliver() {
   TRY(send());
   const Duration age = io::boottime_now() - committed_at_;
@@ -235,7 +283,7 @@ Status Task::deliver() {
       urgent || age >= (output ? commit_in_backlog : commit_when_idle) || (age >= commit_without_output && has_moved());
   const bool awaited = is_read_ && age >= (query_.windows ? commit_closed_window : commit_clock) &&
                        !feed_->is_behind_by(backlog_min) && delivered().done != committed_.front().done;
-  return due || awaited ? commit() : Ok{};
+  return due || awaited || is_awaited_by_command(age) ? commit() : Ok{};
 }
 
 // See Correction::keep_to_dependent_keys().
@@ -255,7 +303,7 @@ Status Task::send() {
   totals_.late += counts.late;
   saw_late_ |= counts.late > 0;
   Outbox& outbox = evaluator_->outbox();
-  if (!outbox.doubts.empty()) doubts_->report(io::wall_now().value());
+  if (!outbox.doubts.empty()) note_doubts();
   if (outbox.size() == 0) return Ok{};
   mark_positions(outbox.results);
   TRY(publisher_->send(outbox));
@@ -274,13 +322,19 @@ Status Task::commit() {
   TRY(send());  // S5
   committed_.clear();
   engine_->narrow_redo(corrector_->dirty());
+  engine_->narrow_undo(corrector_->dirty());
+  if (changes_->is_working() && has_corrected_changes()) {
+    changes_->finish();
+    progress_.last_results.clear();
+  }
 
   const Delivered progress = delivered();
   for (std::size_t i = 0; i < task_.inputs.size(); ++i) {
     Checkpoint& checkpoint = committed_.emplace_back(engine_->checkpoint(i));
     corrector_->stamp(i, checkpoint);
     doubts_->stamp(i, checkpoint);
-    imports_->stamp(checkpoint);
+    changes_->stamp(checkpoint);
+    letters_->stamp(checkpoint);
     checkpoint.home = task_.environment.home;
     checkpoint.done = progress.done;
     checkpoint.due = progress.due;

@@ -9,6 +9,7 @@
 #include "streams/kafka/corrector.h"
 #include "streams/kafka/feed.h"
 #include "streams/kafka/lake_start.h"
+#include "streams/kafka/letter_replay.h"
 #include "streams/kafka/publisher.h"
 #include "streams/kafka/table_feed.h"
 #include "streams/runtime/progress.h"
@@ -28,7 +29,8 @@ class Task {
         progress_(progress),
         stop_(stop),
         lake_(task.environment.kafka, task.query),
-        retention_(task) {}
+        retention_(task),
+        undone_(task.environment.kafka, task.query) {}
 
   // It also ends, without an error, when a pass over a backlog is over, or when it has rows that were taken back.
   Status run(const Report& report);
@@ -40,12 +42,14 @@ class Task {
     std::uint64_t results = 0, dead_letters = 0;
   };
   Status open();
-  Status start_engine(const std::vector<Checkpoint>& checkpoints, LakeStart& lake);
+  Status start_replays(const std::vector<Checkpoint>& checkpoints, bool is_new);
+  Status open_tables();
+  Status start_engine(const std::vector<Checkpoint>& checkpoints, LakeStart& lake, bool is_new);
   Status step();
-  // Corrects all results that rest on records with these times, without raising an alarm. Call it once readers see
-  // the change: that of an undone import, an erasure or a replay. Nothing may be computed before the next commit.
-  void recompute(Range times);
-  Status obey_undos();
+  Status follow_changes();
+  Result<bool> replay_letters();
+  bool has_corrected_changes() const;
+  void note_doubts();
   void mark_positions(std::vector<Output>& results) const;
   Status compute_windows();
   Status read_early_results();
@@ -53,6 +57,7 @@ class Task {
   Status preview_windows();
   Status check_retention();
   Status correct_from_log();
+  bool is_awaited_by_command(Duration age) const;
   Status deliver();
   Status send();
   Status commit();
@@ -74,7 +79,8 @@ class Task {
   std::deque<TableFeed> tables_;
   Lake lake_;
   Retention retention_;
-  std::optional<Imports> imports_;
+  UndoneList undone_;
+  std::optional<PastChanges> changes_;
   std::optional<Evaluator> evaluator_;
   std::optional<DoubtReports> doubts_;
   std::optional<Engine> engine_;
@@ -82,6 +88,7 @@ class Task {
   std::optional<Feed> feed_;
   std::optional<Corrector> corrector_;
   std::optional<Publisher> publisher_;
+  std::optional<LetterReplay> letters_;
 
   std::vector<Checkpoint> committed_;
   Instant committed_at_{}, next_late_run_{}, next_preview_{}, next_retention_check_{};

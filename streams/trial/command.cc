@@ -57,12 +57,19 @@ std::optional<int> read_options(std::vector<const char*> arguments, TrialOptions
   return settings.start(static_cast<int>(arguments.size()), arguments.data());
 }
 
-Status feed_from_log(const TrialOptions& options, const Query& query, Select& select, Trial& trial) {
+Status fill_tables(const TrialOptions& options, const Query& query, Select& select, const UndoneList& undone) {
   for (std::size_t i = 0; i < query.tables.size(); ++i)
     if (!query.tables[i].topic.empty())
-      TRY(TableFeed(query.tables[i], select.table(i)).open(options.kafka, query, trial_stop));
+      TRY(TableFeed(query.tables[i], select.table(i), undone).open(options.kafka, query, trial_stop));
+  return Ok{};
+}
+
+Status feed_from_log(const TrialOptions& options, const Query& query, Select& select, Trial& trial) {
   const auto reader = open_reader(options.kafka, query);
   if (!reader) return reader.error();
+  UndoneList undone(options.kafka, query);
+  TRY(undone.read_on(**reader, trial_stop));
+  TRY(fill_tables(options, query, select, undone));
   Millis since = io::wall_now().value() - to_millis(options.last);
   if (query.windows) since = query.windows.pane_of(since);
   const auto places = input_partitions(**reader, query);
@@ -74,7 +81,8 @@ Status feed_from_log(const TrialOptions& options, const Query& query, Select& se
   if (!scan) return scan.error();
   trial.start_at(since);
   const auto take = [&](const Record& record) {
-    return text::is_history(**reader, record) ? Ok{} : trial.take(event_of(query, **reader, record));
+    const bool is_skipped = text::is_history(**reader, record) || undone.hides(**reader, record);
+    return is_skipped ? Ok{} : trial.take(event_of(query, **reader, record));
   };
   return scan->finish(take, trial_stop);
 }

@@ -1,0 +1,162 @@
+#include "streams/kafka/undone_list.h"
+
+#include <algorithm>
+#include <set>
+
+#include "common/io/loop.h"
+#include "common/uplink/names.h"
+#include "ops/kafka/undone_entries.h"
+
+namespace edgelog::streams {
+namespace {
+
+constexpr Duration undone_interval = seconds(1);
+// Reading so many records in between is cheaper than another seek.
+constexpr std::int64_t place_gap_max = 10'000;
+
+// Asking for the topic by name would be a refusal in the audit trail while it is absent.
+Result<bool> is_topic_listed(KafkaReader& asker, std::string_view topic) {
+  constexpr int wait_ms = 10'000;
+  const rd_kafka_metadata_t* metadata = nullptr;
+  if (const auto error = rd_kafka_metadata(asker.handle(), 1, nullptr, &metadata, wait_ms))
+    return Error{Code::timeout, std::string("list the topics: ") + rd_kafka_err2str(error)};
+  const rdkafka::Owned<const rd_kafka_metadata_t> owner(metadata);
+  return std::ranges::any_of(std::span(metadata->topics, static_cast<std::size_t>(metadata->topic_cnt)),
+                             [&](const auto& each) { return each.topic == topic && each.partition_cnt > 0; });
+}
+
+// All tasks of a process have one login, so one of them lists the topics for the others.
+std::atomic<std::int64_t> list_absent_until{0};
+
+// Takes the places that are not in the log out of `places`.
+Result<RecordPlaces> take_expired(KafkaReader& reader, RecordPlaces& places) {
+  RecordPlaces expired;
+  for (auto& [place, wanted] : places) {
+    const auto ends = reader.ends(place);
+    TRY(ends);
+    const auto is_gone = [&](const auto& each) { return each.first < ends->first || each.first >= ends->end; };
+    std::ranges::copy_if(wanted, std::back_inserter(expired[place]), is_gone);
+    std::erase_if(wanted, is_gone);
+  }
+  return expired;
+}
+
+// Reads the places from `next` on that lie close together, and moves `next` behind them.
+Status fetch_run(KafkaReader& reader, const Place& place, const RecordPlaces::mapped_type& wanted, std::size_t& next,
+                 const Scan::Take& take, const std::atomic<bool>& stop) {
+  const std::int64_t from = wanted[next++].first;
+  while (next < wanted.size() && wanted[next].first - wanted[next - 1].first <= place_gap_max) ++next;
+  auto scan = Scan::between(reader, {{place, from}}, {{place, wanted[next - 1].first + 1}});
+  TRY(scan);
+  return scan->finish(take, stop);
+}
+
+}  // namespace
+
+void ErasedOffsets::add(std::int64_t offset, Millis timestamp, std::int64_t entry) {
+  entries_.try_emplace({offset, timestamp}, entry);
+  last_ = std::max(last_, offset);
+}
+
+std::int64_t ErasedOffsets::look_up(std::int64_t offset, Millis timestamp) const {
+  const auto found = entries_.find({offset, timestamp});
+  return found == entries_.end() ? no_entry : found->second;
+}
+
+bool UndoneList::concerns(const std::string& topic) const {
+  return topic == query_.to || std::ranges::count(query_.sources, topic, &Source::topic) > 0 ||
+         std::ranges::count(query_.tables, topic, &TableSpec::topic) > 0;
+}
+
+void UndoneList::take(const Record& record) {
+  using enum ops::UndoneEntry::Kind;
+  const ops::UndoneEntry entry = ops::parse_undone_entry(record.key.value_or(""), record.value.value_or(""));
+  has_replays_ |= entry.kind == replay && record.key->find(query_.name) != std::string_view::npos;
+  if (entry.kind == import)
+    imports_.try_emplace(static_cast<std::uint32_t>(entry.producer), record.offset);
+  else if (!concerns(entry.topic))
+    return;
+  Change change{record.offset, entry.kind == import, entry.topic, {std::max<Millis>(entry.from_ms, 0), entry.to_ms}};
+  for (const ops::ErasedPlace& each : entry.places) {
+    const Place place{entry.topic, static_cast<std::int32_t>(each.partition)};
+    erased_[place].add(each.offset, each.time_ms, record.offset);
+    change.places[place].emplace_back(each.offset, each.time_ms);
+  }
+  if (entry.changes_results()) changes_.push_back(std::move(change));
+}
+
+// A client of its own for each task would cost threads and connections, so it has one only while it reads.
+Status UndoneList::read_if_grown(KafkaReader& asker, const std::atomic<bool>& stop) {
+  const Place place{name, 0};
+  const auto ends = asker.offsets_at({place}, RD_KAFKA_OFFSET_END);
+  TRY(ends);
+  if (ends->at(place) == position()) return Ok{};
+  const auto note = [this](const Record& record) -> Status {
+    take(record);
+    return Ok{};
+  };
+  Status read = topic_.read_on(note, stop);
+  topic_.disconnect();
+  return read;
+}
+
+Status UndoneList::read_on(KafkaReader& asker, const std::atomic<bool>& stop) {
+  next_read_ = io::boottime_now() + undone_interval;
+  if (!exists_) {
+    const auto is_listed = is_topic_listed(asker, name);
+    TRY(is_listed);
+    if (!*is_listed) list_absent_until = next_read_.value();
+    if (!*is_listed) return Ok{};
+  }
+  Status read = read_if_grown(asker, stop);
+  exists_ = static_cast<bool>(read);
+  return read;
+}
+
+void UndoneList::follow(KafkaReader& asker, const std::atomic<bool>& stop) {
+  const Instant now = io::boottime_now();
+  if (now >= next_read_ && (exists_ || now.value() >= list_absent_until)) static_cast<void>(read_on(asker, stop));
+}
+
+std::vector<UndoneList::Change> UndoneList::take_changes() {
+  std::vector<Change> changes = std::exchange(changes_, {});
+  std::erase_if(changes, [&](const Change& change) { return change.entry >= position(); });  // They come again.
+  return changes;
+}
+
+bool UndoneList::hides(const KafkaReader& reader, const Record& record) const {
+  const auto found = erased_.find(reader.place(record.place));
+  return found != erased_.end() && found->second.entry_of(record.offset, record.at_ms) != no_entry;
+}
+
+std::int64_t UndoneList::entry_of_import(std::string_view id) {
+  if (id != last_id_) {
+    last_id_ = id;
+    last_bits_ = static_cast<std::uint32_t>(uplink::sha256_prefix(last_id_));
+  }
+  const auto found = imports_.find(last_bits_);
+  return found == imports_.end() ? no_entry : found->second;
+}
+
+Result<RecordPlaces> fetch_places(const Assignment& task, RecordPlaces places,
+                                  const std::function<Status(const Place&, const Event&)>& take,
+                                  const std::atomic<bool>& stop) {
+  if (places.empty()) return places;
+  const auto reader = open_reader(task.environment.kafka, task.query);
+  TRY(reader);
+  auto missing = take_expired(**reader, places);
+  TRY(missing);
+  for (const auto& partition : places) {
+    std::set<std::pair<std::int64_t, Millis>> unseen(partition.second.begin(), partition.second.end());
+    const Scan::Take take_if_wanted = [&](const Record& record) -> Status {
+      if (unseen.erase({record.offset, record.at_ms}) == 0) return Ok{};
+      return take(partition.first, event_of(task.query, **reader, record));
+    };
+    for (std::size_t next = 0; next < partition.second.size();)
+      TRY(fetch_run(**reader, partition.first, partition.second, next, take_if_wanted, stop));
+    std::ranges::copy(unseen, std::back_inserter((*missing)[partition.first]));
+  }
+  return missing;
+}
+
+}  // namespace edgelog::streams

@@ -1,0 +1,86 @@
+#pragma once
+// Follows edgelog.undone for one query: the undone imports, and the places of erased records in the topics that it
+// reads or writes. A list that does not exist, or that the login may not read, is empty. One thread.
+#include <map>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "streams/kafka/side_topic.h"
+
+namespace edgelog::streams {
+
+// For each partition, the offset and timestamp of some records, in ascending order.
+using RecordPlaces = std::map<Place, std::vector<std::pair<std::int64_t, Millis>>>;
+
+// An entry is named by its offset in the list.
+inline constexpr std::int64_t no_entry = -1;
+
+class ErasedOffsets {
+ public:
+  void add(std::int64_t offset, Millis timestamp, std::int64_t entry);
+  // The entry that has erased the record. A live record lies beyond all places, and costs one comparison.
+  std::int64_t entry_of(std::int64_t offset, Millis timestamp) const {
+    return offset > last_ ? no_entry : look_up(offset, timestamp);
+  }
+
+ private:
+  std::int64_t look_up(std::int64_t offset, Millis timestamp) const;
+
+  std::map<std::pair<std::int64_t, Millis>, std::int64_t> entries_;
+  std::int64_t last_ = -1;
+};
+
+class UndoneList {
+ public:
+  // An entry after which results may have to change.
+  struct Change {
+    std::int64_t entry = 0;
+    bool is_import = false;
+    std::string topic;
+    Range times;  // of an import, or of the rows that a lake has erased
+    RecordPlaces places = {};
+  };
+
+  UndoneList(const KafkaSettings& kafka, const Query& query) : query_(query), topic_(kafka, query, name) {}
+
+  // `asker` only looks for the list's end, and keeps its partitions.
+  Status read_on(KafkaReader& asker, const std::atomic<bool>& stop);
+  // The same, but once a second at most, and an error only postpones it.
+  void follow(KafkaReader& asker, const std::atomic<bool>& stop);
+  std::int64_t position() const { return topic_.position(); }
+  // Those before position() that were not taken yet.
+  std::vector<Change> take_changes();
+  // Whether `edgelog replay` may have listed records for this query.
+  bool has_replays() const { return has_replays_; }
+
+  // It lasts as long as the list, and follows it.
+  const ErasedOffsets& erased_in(const Place& place) { return erased_[place]; }
+  bool hides(const KafkaReader& reader, const Record& record) const;
+  // The entry that has undone the import.
+  std::int64_t entry_of_import(std::string_view id);
+
+ private:
+  static constexpr const char* name = "edgelog.undone";
+
+  Status read_if_grown(KafkaReader& asker, const std::atomic<bool>& stop);
+  void take(const Record& record);
+  bool concerns(const std::string& topic) const;
+
+  const Query& query_;
+  SideTopic topic_;
+  bool exists_ = false, has_replays_ = false;
+  Instant next_read_{};
+  std::map<Place, ErasedOffsets> erased_;
+  std::map<std::uint32_t, std::int64_t> imports_;  // by the bits of a producer id that stem from the import's id
+  std::vector<Change> changes_;
+  std::string last_id_;
+  std::uint32_t last_bits_ = 0;
+};
+
+// Visits those of the records that the log still has, and returns the places of the others. It blocks.
+Result<RecordPlaces> fetch_places(const Assignment& task, RecordPlaces places,
+                                  const std::function<Status(const Place&, const Event&)>& take,
+                                  const std::atomic<bool>& stop);
+
+}  // namespace edgelog::streams
