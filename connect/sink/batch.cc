@@ -85,6 +85,11 @@ void Batch::set_event_columns(const Record& record, std::string_view device_time
                              row.from_table || !header("edgelog.query").empty() || !header("edgelog.writer").empty());
 }
 
+// Without event_time, nothing would keep a replayed event from replacing a newer one.
+bool Batch::is_kept_from_latest(const Record& record) const {
+  return has_event_time(*rules_) && !unwrap_ ? is_imported(reader_, record) : text::is_history(reader_, record);
+}
+
 // From the newest record to the oldest: what is overwritten in the same batch is not even parsed. But `kept` columns
 // keep their value when a record lacks the field, so an older record counts if it is the last to set one.
 void Batch::read_latest(std::span<const Record* const> records, const std::vector<std::string>& kept,
@@ -96,7 +101,7 @@ void Batch::read_latest(std::span<const Record* const> records, const std::vecto
   };
   std::unordered_map<std::string_view, Key> keys(records.size());
   for (std::size_t i = records.size(); i-- > 0;) {
-    if (text::is_history(reader_, *records[i])) continue;
+    if (is_kept_from_latest(*records[i])) continue;
     const Text key = opened(records[i]->key);
     if (!key) {
       bad_.emplace_back(records[i], "the record has no key, and rows = \"latest\" needs one");

@@ -34,6 +34,7 @@ class Batch {
   Text opened(Text text) { return unwrap_ ? envelope_.open(text) : text; }
   Row* add_row(const Record& record, Text key, Text value);
   void set_event_columns(const Record& record, std::string_view device_time, Row& row) const;
+  bool is_kept_from_latest(const Record& record) const;
   void read_latest(std::span<const Record* const> records, const std::vector<std::string>& kept, bool ignores_case);
 
   const LogReader& reader_;

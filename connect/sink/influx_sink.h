@@ -18,6 +18,8 @@ class InfluxSink final : public WebhookSink {
 
  private:
   std::size_t records_at_once() const override { return 5000; }  // as InfluxDB's manual advises
+  Replaces replaces() const override { return Replaces::results; }
+  bool is_old_alarm(const Record&) const override { return false; }
   Status deliver_records(const std::atomic<bool>& stop) override;
   Status append(const Record& record, std::string& body);
   Status append_result(const Record& record, const WindowResult& result, std::string& body);

@@ -3,18 +3,15 @@
 #include <algorithm>
 #include <set>
 
-#include "common/text/history.h"
-
 namespace edgelog::connect {
 namespace {
 
 struct DatedRecord {
   const Record* record;
   RecordTime time;
+  bool replayed = false;
 
-  bool may_be_late() const {
-    return time.event_ms && (time.source == TimeSource::device || time.source == TimeSource::agent);
-  }
+  bool may_be_late() const { return time.may_be_late() || (replayed && time.event_ms); }
 };
 
 // Tombstones and results get no time, so they always apply and hold nothing back. Nor does a record whose own field
@@ -22,7 +19,8 @@ struct DatedRecord {
 DatedRecord dated_record(const LogReader& reader, const Record& record, bool shared) {
   if (shared && record.value.value_or("").find("\"event_time\"") != std::string_view::npos) return {&record, {}};
   const bool is_reading = record.key && record.value && record.owner && reader.header(record, "edgelog.query").empty();
-  return {&record, is_reading ? time_of_record(reader, record) : RecordTime{}};
+  const bool replayed = is_replayed(reader, record);
+  return {&record, is_reading || (replayed && record.key) ? time_of_record(reader, record) : RecordTime{}, replayed};
 }
 
 // A device may date only some of its readings. Its clock and the agent's then differ a little.
@@ -31,7 +29,7 @@ bool is_older_reading(const DatedRecord& reading, const StoredTimes& times) {
   const auto found = reading.may_be_late() ? times.by_key.find(*reading.record->key) : times.by_key.end();
   if (found == times.by_key.end() || found->second.ms > times.now_ms) return false;
   const bool one_clock = found->second.by_device && reading.time.source == TimeSource::device;
-  return *reading.time.event_ms < found->second.ms - (one_clock ? 0 : clocks_apart_ms);
+  return *reading.time.event_ms < found->second.ms - (one_clock || reading.replayed ? 0 : clocks_apart_ms);
 }
 
 void note_as_stored(const DatedRecord& reading, StoredTimes& times) {
@@ -54,7 +52,7 @@ Outcome drop_older_readings(TableStore& store, const LogReader& reader, const st
   std::vector<DatedRecord> readings;
   std::set<std::string_view> keys;
   for (const Record* record : records) {
-    if (text::is_history(reader, *record)) continue;  // It is never written to such a table.
+    if (is_imported(reader, *record)) continue;  // It is never written to such a table.
     if (readings.emplace_back(dated_record(reader, *record, shared)).may_be_late()) keys.insert(*record->key);
   }
   std::erase_if(keys, [](std::string_view key) { return !text::is_utf8(key) || key.find('\0') != key.npos; });

@@ -1,5 +1,7 @@
 #pragma once
 // A record's `event_time` (common/text/event_columns.h), and whose clock it comes from.
+#include "common/text/history.h"
+#include "common/text/replayed.h"
 #include "common/text/uncertain_time.h"
 #include "connect/port/log.h"
 
@@ -15,7 +17,17 @@ enum class TimeSource : unsigned char {
 struct RecordTime {
   std::optional<std::int64_t> event_ms;
   TimeSource source = TimeSource::timestamp;
+
+  bool may_be_late() const { return event_ms && (source == TimeSource::device || source == TimeSource::agent); }
 };
+
+// `edgelog replay` writes a mapping's dead letters as an import, but they are late events and no history.
+inline bool is_replayed(const LogReader& reader, const Record& record) {
+  return text::is_history(reader, record) && text::is_replay_import(reader.header(record, text::import_header));
+}
+inline bool is_imported(const LogReader& reader, const Record& record) {
+  return text::is_history(reader, record) && !is_replayed(reader, record);
+}
 
 inline RecordTime time_of_record(const LogReader& reader, const Record& record) {
   using text::TimeHeaders;

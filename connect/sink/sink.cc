@@ -22,11 +22,12 @@ std::int64_t offset_in(const std::string& last_record) { return text::number_in<
 
 }  // namespace
 
-Sink::Sink(SinkSettings settings, LogReader& reader, DeadLetters& dead_letters, Erasures& erasures, TableStore& store,
-           Report& report, Clock clock)
+Sink::Sink(SinkSettings settings, LogReader& reader, DeadLetters& dead_letters, Erasures& erasures, Replays& replays,
+           TableStore& store, Report& report, Clock clock)
     : settings_(std::move(settings)),
       reader_(reader),
       erasures_(erasures),
+      replays_(replays),
       store_(store),
       report_(report),
       clock_(std::move(clock)),
@@ -45,17 +46,25 @@ Status Sink::run(const std::atomic<bool>& stop) {
   return Ok{};
 }
 
+bool Sink::is_reading() {
+  if (assignment_generation_ == reader_.generation()) return true;
+  if (clock_() < retry_ || reader_.assigned().empty()) {
+    reader_.poll(1, 1, sink_turn, records_);  // nothing is assigned to read: this only keeps the membership
+    health_.idle(settings_.topics.front());
+    return false;
+  }
+  const std::uint64_t generation = reader_.generation();
+  const Status status = begin();
+  if (status)
+    assignment_generation_ = generation;
+  else
+    pause(status.error());
+  return static_cast<bool>(status);
+}
+
 void Sink::step() {
   records_.clear();
-  if (assignment_generation_ != reader_.generation()) {
-    if (clock_() < retry_ || reader_.assigned().empty()) {
-      reader_.poll(1, 1, sink_turn, records_);  // nothing is assigned to read: this only keeps the membership
-      return health_.idle(settings_.topics.front());
-    }
-    const std::uint64_t generation = reader_.generation();
-    if (const auto status = begin(); !status) return pause(status.error());
-    assignment_generation_ = generation;
-  }
+  if (!is_reading() || replays()) return;
   gather();
   if (assignment_generation_ != reader_.generation() || waits_out_outage() || !check_identity()) return;
   if (records_.empty() && !probe_database()) return;
@@ -99,6 +108,7 @@ Status Sink::begin() {
   probed_ = clock_();
   auto known = store_.offsets();
   if (!known) return std::move(known).error();
+  recall_replays(*known);
   stored_.clear();
   stopped_.clear();
   unchecked_.clear();
@@ -167,6 +177,7 @@ Status Sink::follow_restore(const Place& place, const Ends& ends, std::int64_t e
   const Stored moved{*fork, "-1:0" + epoch_word(epoch) + lost_reads_word(lost)};
   TRY(move_to(place, moved.next, moved.last_record));
   stored = moved;
+  writer_.recall_rejected(place, moved.last_record);
   writer_.recall_lost_reads(place, std::move(lost));
   return Ok{};
 }

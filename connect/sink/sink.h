@@ -24,8 +24,8 @@ namespace edgelog::connect {
 class Sink {
  public:
   using Clock = std::function<Instant()>;
-  Sink(SinkSettings settings, LogReader& reader, DeadLetters& dead_letters, Erasures& erasures, TableStore& store,
-       Report& report, Clock clock);
+  Sink(SinkSettings settings, LogReader& reader, DeadLetters& dead_letters, Erasures& erasures, Replays& replays,
+       TableStore& store, Report& report, Clock clock);
 
   // Until `stop` is set, or the reader has to be replaced.
   Status run(const std::atomic<bool>& stop);
@@ -51,10 +51,21 @@ class Sink {
   Status write();
   void commit();
   void pause(const Error& error);
+  // False if the sink must begin again, or has nothing to read.
+  bool is_reading();
+
+  void recall_replays(const std::map<Place, Stored>& known);
+  // True if it has worked on a replay, after which the sink begins again.
+  bool replays();
+  Status work_on(Replay& replay);
+  Status work_on_partition(Replay& replay, std::int32_t partition, const Stored& progress);
+  Status replay_part(const Place& place, std::span<const ListedRecord> part, std::int64_t base, std::string& fates);
+  Status open_row(const Place& row, std::int64_t next);
 
   SinkSettings settings_;
   LogReader& reader_;
   Erasures& erasures_;
+  Replays& replays_;
   TableStore& store_;
   Report& report_;
   Clock clock_;
@@ -75,6 +86,9 @@ class Sink {
   bool paused_ = false;                     // the last try failed
   bool refused_ = false;                    // because the table accepted no record
   std::vector<Record> records_;             // read and not yet written
+  std::int64_t replay_mark_ = 0;
+  Instant replay_at_{};
+  bool has_replay_failed_ = false;
   TableWriter writer_;
 };
 

@@ -153,7 +153,7 @@ Status TableWriter::write_part(Table& table, Records records) {
 Status TableWriter::blame(Table& table, Records record, const Outcome& outcome) {
   const bool own_values =
       !batch_.rows().empty() && has_value_for_any(batch_.rows().front(), outcome.columns, store_.rules());
-  if (outcome.blame == Blame::record || own_values || settings_.blame_records)
+  if (outcome.blame == Blame::record || own_values || settings_.blame_records || replaying_ != nullptr)
     return refuse(*record.front(), outcome.reason);
   if (outcome.blame == Blame::table) return Error{Code::io, outcome.reason};
   const Records later =
@@ -240,6 +240,7 @@ refill::LostReads TableWriter::reads_after(const Place& place, Records records) 
 }
 
 std::vector<Advance> TableWriter::advances(const Table& table, Records records, const std::string& mark) const {
+  if (replaying_ != nullptr) return {advance_in_replay(records)};
   std::map<std::uint32_t, std::vector<const Record*>> by_place;
   for (const Record* record : records) by_place[record->place].push_back(record);
   std::vector<Advance> moves;
@@ -249,7 +250,7 @@ std::vector<Advance> TableWriter::advances(const Table& table, Records records, 
     const auto epoch = epoch_words_.find(place);
     const std::string words = signature_of(*record) + (epoch == epoch_words_.end() ? "" : epoch->second) +
                               lost_reads_word(reads_after(place, of_place)) + table_word(table.name, store_.rules()) +
-                              mark;
+                              rejected_word(place, record->offset + 1) + mark;
     moves.push_back({place, stored_.at(place), record->offset + 1, words});
   }
   // In one order, so that two workers cannot wait for each other's rows.
@@ -309,6 +310,18 @@ TableRules TableWriter::rules_for(const Table& table) const {
   return rules;
 }
 
+// A correction that became a dead letter still deletes the rows that it makes obsolete, but not again when it is
+// replayed: by then, the rows of that window are those of its own correction.
+Revision TableWriter::revise(const Table& table, Records records) const {
+  Revision revision{{records.begin(), records.end()}};
+  if (follows_corrections(table))
+    revision = settings_.latest ? revise_latest(reader_, records) : revise_windows(reader_, records);
+  if (replaying_ != nullptr) revision.replaced.clear();
+  if (!settings_.keeps_history)
+    std::erase_if(revision.records, [&](const Record* record) { return is_relayed_retraction(reader_, *record); });
+  return revision;
+}
+
 bool TableWriter::is_left_out(const Record& record) const {
   if (erased_.contains(&record) && (record.value || !settings_.latest || !record.key)) return true;
   return !dead_.empty() && dead_.contains({reader_.place(record.place), record.offset});
@@ -324,13 +337,7 @@ Outcome TableWriter::lay_out_rows(Table& table, Records records, Sheet& sheet, R
     table.credit = refusals_in_a_row;
     table.credited = true;
   }
-  // A correction that became a dead letter still deletes the rows that it makes obsolete.
-  if (follows_corrections(table))
-    revision = settings_.latest ? revise_latest(reader_, records) : revise_windows(reader_, records);
-  else
-    revision = {{records.begin(), records.end()}};
-  if (!settings_.keeps_history)
-    std::erase_if(revision.records, [&](const Record* record) { return is_relayed_retraction(reader_, *record); });
+  revision = revise(table, records);
   std::vector<const Record*> alive;
   for (const Record* record : revision.records)
     if (!is_left_out(*record)) alive.push_back(record);
@@ -391,6 +398,7 @@ void TableWriter::note_written(Table& table, Records records, const std::vector<
   for (const Advance& move : moves) {
     stored_[move.place] = move.after;
     lost_reads_[move.place] = lost_reads_in(move.last_record);
+    recall_rejected(move.place, move.last_record);
     dead_.erase(dead_.lower_bound({move.place, 0}), dead_.lower_bound({move.place, move.after}));
   }
   if (!sheet.rows.empty()) {

@@ -12,7 +12,9 @@
 #include <vector>
 
 #include "common/refill/lost_reads.h"
+#include "connect/core/rejected.h"
 #include "connect/port/erasures.h"
+#include "connect/port/replays.h"
 #include "connect/port/report.h"
 #include "connect/port/table_store.h"
 #include "connect/sink/batch.h"
@@ -56,13 +58,28 @@ class TableWriter {
   // Takes Stored::last_record, which tells whether the table accepted rows before this start, and the leader epoch to
   // store with the records that follow.
   void recall(const Place& place, const std::string& last_record, std::int64_t epoch) {
+    recall_rejected(place, last_record);
     recalled_[place] = last_record;
     epoch_words_[place] = epoch_word(epoch);
     lost_reads_[place] = lost_reads_in(last_record);
   }
+  void recall_rejected(const Place& place, const std::string& last_record) {
+    rejected_[place] = Rejected(last_record, stored_.at(place));
+  }
   void recall_lost_reads(const Place& place, refill::LostReads lost) { lost_reads_[place] = std::move(lost); }
   // Whether this record has come again after a restore, and the table has its row. Ask once for each record.
   bool take_repeat(const Record& record);
+
+  // The records of one partition that are written again. Each transaction moves `row` instead of their offset.
+  struct Replaying {
+    Place row;
+    std::int64_t base = 0;  // The row has this, plus the number of fates that are settled.
+    std::string fates;
+    std::map<std::int64_t, std::size_t> indexes = {};  // in `fates`, by offset
+  };
+  bool may_have_rejected(const Place& place, std::int64_t offset) const;
+  // As write(), but a table that refuses a record is never waited for, and results delete no rows a second time.
+  Status replay(const std::vector<Record>& records, RecordSet erased, Replaying& replaying);
 
   // Not empty once a table has got the history of results, or a limit has kept fields from their columns.
   const std::string& notice() const { return notice_; }
@@ -94,6 +111,7 @@ class TableWriter {
   bool write_in_slices(Table& table, Records records);
   Outcome try_write(Table& table, Records records, bool probe);
   Outcome lay_out_rows(Table& table, Records records, Sheet& sheet, Revision& revision);
+  Revision revise(const Table& table, Records records) const;
   bool is_left_out(const Record& record) const;
   // Whether a correction can find the rows that it replaces.
   bool follows_corrections(const Table& table) const;
@@ -114,6 +132,8 @@ class TableWriter {
   Status refuse(const Record& record, const std::string& reason);
   refill::LostReads reads_after(const Place& place, Records records) const;
   std::vector<Advance> advances(const Table& table, Records records, const std::string& mark) const;
+  Advance advance_in_replay(Records records) const;
+  std::string rejected_word(const Place& place, std::int64_t next) const;
 
   const SinkSettings& settings_;
   const LogReader& reader_;
@@ -128,6 +148,8 @@ class TableWriter {
   std::map<std::string, Table> tables_;
   std::map<Place, std::string> recalled_, epoch_words_;
   std::map<Place, refill::LostReads> lost_reads_;
+  std::map<Place, Rejected> rejected_;
+  Replaying* replaying_ = nullptr;                 // during replay()
   std::set<std::pair<Place, std::int64_t>> dead_;  // dead letters that are written, but not yet their batch
   std::size_t searches_ = 0;                       // varies the records that accepts_any() tries
 };

@@ -54,7 +54,7 @@ Status WebhookSink::run(const std::atomic<bool>& stop) {
   while (!stop) {
     TRY(reader_.usable());
     if (reader_.problem().empty()) erasures_.obey();
-    step(stop);
+    if (assignment_generation_ != reader_.generation() || !replays(stop)) step(stop);
   }
   return Ok{};
 }
@@ -118,6 +118,7 @@ Status WebhookSink::deliver_records(const std::atomic<bool>& stop) {
 Status WebhookSink::begin() {
   outages_ = reader_.outages();
   erasures_.restart();
+  TRY(recall_replays());
   auto committed = reader_.committed();
   if (!committed) return std::move(committed).error();
   next_.clear();
@@ -149,7 +150,7 @@ Result<std::string> WebhookSink::idempotency_key(const Record& record) {
   const Place& place = reader_.place(record.place);
   const auto plain = [&](std::int64_t offset) { return fmt::format("{}-{}-{}", place.topic, place.partition, offset); };
   const auto dated = [&](std::int64_t offset) { return fmt::format("{}-{}", plain(offset), record.at_ms); };
-  const std::int64_t reused_from = reused_from_[place];
+  const std::int64_t reused_from = reused_from_.try_emplace(place, INT64_MAX).first->second;
   const auto former = refill::former_places(reader_.header(record, refill::refill_header));
   if (former.empty()) return record.offset < reused_from ? plain(record.offset) : dated(record.offset);
   const refill::FormerPlace& first = former.front();
@@ -172,7 +173,8 @@ Status WebhookSink::deliver(const Record& record) {
     if (result->replaces > 0) headers.emplace_back("X-Edgelog-Replaces", std::to_string(result->replaces));
   }
   // A query has computed it a second time, at another offset, so the Idempotency-Key does not show the repeat.
-  if (!reader_.header(record, "edgelog.again").empty()) headers.emplace_back("X-Edgelog-Again", "1");
+  if (replayed_fates_ != nullptr || !reader_.header(record, "edgelog.again").empty())
+    headers.emplace_back("X-Edgelog-Again", "1");
   if (record.key) headers.emplace_back("X-Kafka-Key", header_value(*record.key));
   constexpr std::size_t key_bytes_max = 64 << 10;  // servers drop the connection instead of answering
   const auto reply = headers.back().second.size() > key_bytes_max
@@ -192,6 +194,7 @@ Status WebhookSink::deliver(const Record& record) {
 Status WebhookSink::give_up(const Record& record, const std::string& stage, const std::string& reason) {
   const Place& place = reader_.place(record.place);
   TRY(dead_letters_.add(record, place, stage, reason));
+  if (replayed_fates_ != nullptr) (*replayed_fates_)[record.offset] = fate::rejected;
   report_.dead_letters.add();
   LOG(warning, "{}: {}-{} offset {}: {}; the record went to {}", name_, place.topic, place.partition, record.offset,
       reason, dead_letter_topic);

@@ -16,6 +16,7 @@
 #include "connect/port/webhook.h"
 #include "connect/sink/dead_letters.h"
 #include "connect/sink/health.h"
+#include "connect/sink/listed_records.h"
 
 namespace edgelog::connect {
 
@@ -23,12 +24,13 @@ class WebhookSink {
  public:
   using Clock = std::function<Instant()>;
   WebhookSink(std::string name, std::vector<std::string> topics, LogReader& reader, DeadLetters& dead_letters,
-              Erasures& erasures, Webhook& webhook, Report& report, Clock clock)
+              Erasures& erasures, Replays& replays, Webhook& webhook, Report& report, Clock clock)
       : name_(std::move(name)),
         topics_(std::move(topics)),
         reader_(reader),
         dead_letters_(dead_letters),
         erasures_(erasures),
+        replays_(replays),
         webhook_(webhook),
         report_(report),
         clock_(std::move(clock)),
@@ -52,11 +54,21 @@ class WebhookSink {
   Status deliver(const Record& record);
   void pause(const std::string& reason, Duration least);
 
+  virtual Replaces replaces() const { return Replaces::nothing; }
+  // The receiver may act on an alarm, so a replay leaves it out.
+  virtual bool is_old_alarm(const Record& record) const { return !reader_.header(record, "edgelog.alarm").empty(); }
+  Status recall_replays();
+  // True if it has worked on a replay, after which the sink begins again.
+  bool replays(const std::atomic<bool>& stop);
+  Status work_on(Replay& replay, const Positions& next, const std::atomic<bool>& stop);
+  Result<std::string> replay_part(const Fetch& fetch, const std::atomic<bool>& stop);
+
   std::string name_;
   std::vector<std::string> topics_;
   LogReader& reader_;
   DeadLetters& dead_letters_;
   Erasures& erasures_;
+  Replays& replays_;
   Webhook& webhook_;
   Report& report_;
   Clock clock_;
@@ -69,6 +81,9 @@ class WebhookSink {
   Positions reused_from_;         // the first offset that a restore has given out again
   std::map<Place, int> failing_;  // partitions whose next record has failed, and how often with 409
   std::vector<Record> records_;
+  std::int64_t replay_mark_ = 0;
+  Instant replay_at_{};
+  std::map<std::int64_t, char>* replayed_fates_ = nullptr;  // by offset, while records_ are those of a replay
 };
 
 }  // namespace edgelog::connect

@@ -17,6 +17,7 @@
 #include "connect/worker/first_copy.h"
 #include "connect/worker/kinds.h"
 #include "connect/worker/reach.h"
+#include "connect/worker/sink_replays.h"
 #include "connect/worker/source_topic.h"
 #include "lake/writer/lake.h"
 #include "ops/adapters/worker_login.h"
@@ -57,7 +58,8 @@ std::unique_ptr<Erasures> make_erasures(const KafkaSettings& kafka, const SinkCo
   using enum ops::SinkReport::Target;
   const auto login = ops::worker_login(kafka.brokers, kafka.properties);
   if (!login) {
-    LOG(warning, "{}: cannot obey `edgelog erase` with this kind of login: {}", config.name, login.error().what);
+    LOG(warning, "{}: cannot obey `edgelog erase` and `edgelog replay` with this kind of login: {}", config.name,
+        login.error().what);
     return std::make_unique<Erasures>();
   }
   const auto without_store = config.format == "json" ? webhook : time_series;
@@ -65,6 +67,11 @@ std::unique_ptr<Erasures> make_erasures(const KafkaSettings& kafka, const SinkCo
       ErasingSink{config.name, config.topics, store == nullptr ? without_store : own_table, store, config.table,
                   config.latest, config.unwrap},
       *login, reader, stop);
+}
+
+std::unique_ptr<Replays> make_replays(const KafkaSettings& kafka, const SinkConfig& config) {
+  const auto login = ops::worker_login(kafka.brokers, kafka.properties);
+  return login ? std::make_unique<SinkReplays>(config.name, *login) : std::make_unique<Replays>();
 }
 
 Status run_sink(const KafkaSettings& kafka, const SinkConfig& config, Report& report, const std::atomic<bool>& stop) {
@@ -75,9 +82,11 @@ Status run_sink(const KafkaSettings& kafka, const SinkConfig& config, Report& re
   return as_member(kafka, "sink", config.name, "connect-" + config.name, config.topics, [&](KafkaReader& reader) {
     const auto store = config.webhook.empty() ? make_store(config) : nullptr;
     const auto erasures = make_erasures(kafka, config, store.get(), reader, stop);
+    const auto replays = make_replays(kafka, config);
     if (store)
-      return Sink(sink_settings(config), reader, dead_letters, *erasures, *store, report, io::boottime_now).run(stop);
-    return format_kind(config.format)->run(config, {reader, dead_letters, *erasures, report, stop});
+      return Sink(sink_settings(config), reader, dead_letters, *erasures, *replays, *store, report, io::boottime_now)
+          .run(stop);
+    return format_kind(config.format)->run(config, {reader, dead_letters, *erasures, *replays, report, stop});
   });
 }
 

@@ -48,8 +48,8 @@ Status check_mysql_url(std::string_view url) {
 
 Status run_webhook(const SinkConfig& config, const SinkPorts& ports) {
   HttpWebhook webhook(config.webhook, config.proxy, config.headers_file, config.timeout, ports.stop);
-  return WebhookSink(config.name, config.topics, ports.reader, ports.dead_letters, ports.erasures, webhook,
-                     ports.report, io::boottime_now)
+  return WebhookSink(config.name, config.topics, ports.reader, ports.dead_letters, ports.erasures, ports.replays,
+                     webhook, ports.report, io::boottime_now)
       .run(ports.stop);
 }
 
@@ -60,7 +60,7 @@ Status run_line_protocol(const SinkConfig& config, const SinkPorts& ports) {
                       "application/x-www-form-urlencoded");
   queries.keep_answers_up_to(4 << 20);
   return InfluxSink(config.format == "victoriametrics", queries, config.name, config.topics, ports.reader,
-                    ports.dead_letters, ports.erasures, database, ports.report, io::boottime_now)
+                    ports.dead_letters, ports.erasures, ports.replays, database, ports.report, io::boottime_now)
       .run(ports.stop);
 }
 

@@ -10,6 +10,7 @@
 
 #include "connect/port/erasures.h"
 #include "connect/port/log.h"
+#include "connect/port/replays.h"
 #include "connect/port/report.h"
 #include "connect/port/table_reader.h"
 #include "connect/port/table_store.h"
@@ -36,6 +37,7 @@ struct SinkPorts {
   LogReader& reader;
   DeadLetters& dead_letters;
   Erasures& erasures;
+  Replays& replays;
   Report& report;
   const std::atomic<bool>& stop;
 };

@@ -58,8 +58,9 @@ int try_sink(rdkafka::KafkaReader& log, const SinkConfig& config, const std::vec
   report.state = [&](const std::string& state, const std::string& reason) {
     if (state != "running") problem = reason;
   };
-  Erasures none;
-  Sink sink(sink_settings(config), reader, dead_letters, none, trial, report, io::boottime_now);
+  Erasures no_erasures;
+  Replays no_replays;
+  Sink sink(sink_settings(config), reader, dead_letters, no_erasures, no_replays, trial, report, io::boottime_now);
   const Instant give_up = io::boottime_now() + seconds(30);
   for (bool end = reader.assigned().empty(); !end && problem.empty() && io::boottime_now() < give_up;) {
     sink.step();

@@ -1,0 +1,118 @@
+#include "connect/sink/listed_records.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+
+#include "connect/sink/record_time.h"
+#include "connect/sink/results.h"
+
+namespace edgelog::connect {
+namespace {
+
+class ListedFetcher {
+ public:
+  ListedFetcher(LogReader& reader, const Fetch& fetch) : reader_(reader), fetch_(fetch) {}
+  Result<Fetched> run();
+
+ private:
+  bool is_replaced_by(const Record& earlier, const Record& later) const;
+  void take(Record record);
+  std::optional<std::int64_t> next_wanted(std::int64_t position) const;
+  Result<std::int64_t> read_on(std::int64_t position);
+
+  LogReader& reader_;
+  const Fetch& fetch_;
+  const std::uint64_t generation_ = reader_.generation();
+  Fetched fetched_;
+  std::multimap<std::optional<std::string_view>, std::size_t> replaceable_;  // indexes in fetched_.records, by key
+};
+
+// Both have the same key. A reading that was only delivered later replaces nothing.
+bool ListedFetcher::is_replaced_by(const Record& earlier, const Record& later) const {
+  const auto old_result = window_result_of(reader_, earlier), result = window_result_of(reader_, later);
+  if (fetch_.replaces == Replaces::results)
+    return result && result->row == 0 && result->window_ms == old_result->window_ms &&
+           result->query == old_result->query;
+  if (result && old_result) return result->window_ms >= old_result->window_ms;
+  const RecordTime time = time_of_record(reader_, later);
+  const bool is_older = later.value && time.may_be_late() && time.event_ms < time_of_record(reader_, earlier).event_ms;
+  return !is_older && !is_imported(reader_, later);
+}
+
+void ListedFetcher::take(Record record) {
+  if (record.offset >= fetch_.end) return;
+  for (auto [each, end] = replaceable_.equal_range(record.key); each != end; ++each)
+    if (const Record& earlier = fetched_.records[each->second]; is_replaced_by(earlier, record))
+      fetched_.superseded.insert(earlier.offset);
+  const auto same_offset = std::ranges::equal_range(fetch_.listed, record.offset, {}, &ListedRecord::offset);
+  if (std::ranges::count(same_offset, record.at_ms, &ListedRecord::at_ms) == 0) return;
+  if (fetch_.replaces == Replaces::rows_of_its_key ||
+      (fetch_.replaces == Replaces::results && window_result_of(reader_, record)))
+    replaceable_.emplace(record.key, fetched_.records.size());
+  fetched_.records.push_back(std::move(record));
+}
+
+std::optional<std::int64_t> ListedFetcher::next_wanted(std::int64_t position) const {
+  const auto listed = std::ranges::lower_bound(fetch_.listed, position, {}, &ListedRecord::offset);
+  const std::int64_t of_list = listed == fetch_.listed.end() ? fetch_.end : listed->offset;
+  const std::int64_t wanted = replaceable_.empty() ? of_list : position;
+  return wanted < fetch_.end ? std::optional(wanted) : std::nullopt;
+}
+
+// Returns the new position.
+Result<std::int64_t> ListedFetcher::read_on(std::int64_t position) {
+  constexpr int polls_max = 100;
+  for (int polls = 0; polls < polls_max && fetch_.going_on(); ++polls) {
+    std::vector<Record> records;
+    reader_.poll(1'000, 8 << 20, milliseconds(200), records);
+    if (generation_ != reader_.generation()) return Error{Code::closed, "the partitions have changed"};
+    for (Record& record : records) take(std::move(record));
+    if (const std::int64_t now = reader_.positions().at(fetch_.place); now > position) return now;
+  }
+  return Error{Code::timeout, fmt::format("{}-{}: offset {} cannot be fetched. {}", fetch_.place.topic,
+                                          fetch_.place.partition, position, reader_.problem())};
+}
+
+// A seek can wait half a second behind a fetch, which is the time that it takes to read many records.
+Result<Fetched> ListedFetcher::run() {
+  constexpr std::int64_t seek_distance = 20'000;
+  const auto ends = reader_.ends(fetch_.place);
+  TRY(ends);
+  std::optional<std::int64_t> position;
+  while (const auto wanted = next_wanted(position.value_or(ends->first))) {
+    if (*wanted >= ends->end) break;
+    if (!position || *wanted - *position > seek_distance) {
+      TRY(reader_.read_from({{fetch_.place, *wanted}}));
+      position = wanted;
+    }
+    const auto reached = read_on(*position);
+    TRY(reached);
+    position = *reached;
+  }
+  std::erase_if(fetched_.records, [&](const Record& record) { return fetched_.superseded.contains(record.offset); });
+  return std::move(fetched_);
+}
+
+}  // namespace
+
+std::string Fetched::fates(std::span<const ListedRecord> listed, char of_superseded) const {
+  std::string fates;
+  for (const ListedRecord& each : listed) {
+    const auto found = std::ranges::find(records, each.offset, &Record::offset);
+    const char of_absent = superseded.contains(each.offset) ? of_superseded : fate::missing;
+    fates += found != records.end() && found->at_ms == each.at_ms ? fate::replayed : of_absent;
+  }
+  return fates;
+}
+
+std::optional<char> fate_of_unassigned(LogReader& reader, const std::vector<std::string>& topics, const Place& place) {
+  if (std::ranges::count(topics, place.topic) == 0) return fate::not_read;
+  const auto places = reader.partitions(place.topic);
+  const bool is_gone = places ? std::ranges::count(*places, place) == 0 : places.error().code == Code::not_found;
+  return is_gone ? std::optional(fate::missing) : std::nullopt;
+}
+
+Result<Fetched> fetch_listed(LogReader& reader, const Fetch& fetch) { return ListedFetcher(reader, fetch).run(); }
+
+}  // namespace edgelog::connect
