@@ -10,6 +10,7 @@ from contextlib import closing
 from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 from typing import Any
 
+import pytest
 from procs import Process, ready
 
 from tests.cli.managed_world import TIMEOUT, ManagedWorld, Traffic, mapping
@@ -49,8 +50,8 @@ class Replays(ManagedWorld):
         self.assertEqual(done.returncode, code, done.stdout + done.stderr)
         return json.loads(done.stdout)
 
-    def begin_replay(self) -> subprocess.Popen[bytes]:
-        words = [self.bin / 'edgelog', 'replay', '--yes', '--mapping', self.fixed, '--brokers', self.log.brokers]
+    def begin_replay(self, *flags: Any) -> subprocess.Popen[bytes]:
+        words = [self.bin / 'edgelog', 'replay', '--yes', *flags, '--brokers', self.log.brokers]
         process = subprocess.Popen(words, stdout=subprocess.DEVNULL)
         self.addCleanup(process.wait)
         self.addCleanup(process.kill)
@@ -126,18 +127,20 @@ class Mappings(Replays):
     def rows(self, topic: str) -> list[dict[str, Any]]:
         return [json.loads(row) for row in self.succeed('consume', topic, '--from', 'start', '--json').splitlines()]
 
+    @pytest.mark.again('apache_kafka', '--log', 'apache-kafka')
     def test_a_kill_and_two_runs_at_once_store_nothing_twice(self) -> None:
         self.begin()
         cards = [f'C{number:04}' for number in range(1100)]
         self.refuse([{'evt': 20, 'card': card} for card in cards])
         self.succeed('topic', 'set', 'doors', 'max.message.bytes=1500', '--yes')  # two events a batch
-        killed = self.begin_replay()
+        killed = self.begin_replay('--mapping', self.fixed)
         while not self.succeed('consume', 'doors', '--from', 'start', '--max', '1'):
             self.assertIsNone(killed.poll())
         killed.kill()
         killed.wait()
         self.assertLess(len(self.cards()), len(cards))
-        self.assertEqual([run.wait(TIMEOUT) for run in [self.begin_replay(), self.begin_replay()]], [0, 0])
+        runs = [self.begin_replay('--mapping', self.fixed) for _ in range(2)]
+        self.assertEqual([run.wait(TIMEOUT) for run in runs], [0, 0])
         self.assertEqual((self.cards(), self.listed_letters()), (cards, 0))
 
     def test_a_restore_that_takes_the_requests_repeats_no_event_and_an_undo_opens_the_letters(self) -> None:
@@ -227,6 +230,56 @@ class Mappings(Replays):
         self.addCleanup(server.server_close)
         self.addCleanup(server.shutdown)
         return posts
+
+
+class Readers(Replays):
+    def begin_with(self, *values: dict[str, Any]) -> None:
+        self.succeed('topic', 'create', 'doors', '--partitions', '2')
+        for partition, value in enumerate(values):
+            words = ('produce', 'doors', '--key', 'a1/front', '--partition', partition % 2, '--brokers', self.log.brokers)
+            self.assertEqual(self.call('edgelog', *words, stdin=json.dumps(value)).returncode, 0)
+
+    def check_query(self, more: str) -> None:
+        self.begin_with({'card': 'C0', 'floor': 1}, {'card': 'C1'}, {'card': 'C2'}, {'floor': 2})
+        strict = (
+            f'sql = "SELECT key, card FROM doors"\nfrom.doors = {{ card = "text", floor = "integer" }}\nto = "entries"\n{more}'
+        )
+        worker = self.start_query(strict)
+        self.await_events('edgelog.dead-letters', 3)
+        worker.stop()
+        waiting = self.replay('--query', 'entries', '--wait', '1s', code=1)
+        self.assertEqual((waiting['stuck'], self.listed_letters()), (3, 3))
+        self.assertIn('has not answered', waiting['reasons'][0]['reason'])
+
+        self.start_query(strict.replace('"integer"', '"integer?"'))
+        self.await_events('entries', 3)
+        again = self.replay(code=1)
+        self.assertEqual([(one['letters'], 'rejected it again' in one['reason']) for one in again['reasons']], [(1, True)])
+        self.assertEqual((self.cards('entries'), len(self.records('doors'))), (['C0', 'C1', 'C2'], 4))
+
+    def test_a_query_takes_each_corrected_record_once(self) -> None:
+        self.check_query('')
+
+    def test_so_does_each_task_of_a_split_query(self) -> None:
+        self.check_query('split = true\n')
+
+    def test_a_sink_takes_each_corrected_record_once_although_two_runs_ask(self) -> None:
+        self.begin_with({'card': 'C0'}, {'card': 'C1'}, {'card': 'C2'})
+        self.sql('CREATE TABLE cards (card text PRIMARY KEY)')
+        self.sql("INSERT INTO cards VALUES ('C0')")
+        self.sql('CREATE TABLE doors (key text, card text REFERENCES cards (card))')
+        self.start_sinks(
+            f'[sink.table]\ntopics = ["doors"]\ndatabase = "sqlite:{self.folder}/sink.db"\nif_all_refused = "dead-letter"\n'
+        )
+        self.await_events('edgelog.connect.dead-letters', 2)
+        self.until(lambda: self.table_cards('doors') == ['C0'], 'the sink has committed')
+        self.assertIn('rejected it again', self.replay('--sink', 'table', code=1)['reasons'][0]['reason'])
+        self.assertEqual(self.listed_letters(), 2)
+
+        self.sql("INSERT INTO cards VALUES ('C1'), ('C2')")
+        self.assertEqual([run.wait(TIMEOUT) for run in [self.begin_replay(), self.begin_replay()]], [0, 0])
+        self.assertEqual((self.table_cards('doors'), self.listed_letters()), (['C0', 'C1', 'C2'], 0))
+        self.assertEqual(self.replay()['letters'], 0)
 
 
 class LostFields(Replays):
