@@ -210,6 +210,11 @@ class Limits(harness.TestCase):
         for depth, reason in ((24, 'exceeds 1 MiB'), (40, 'exceeds 1 MiB|parser stack overflow')):
             nested = 'date(' * depth + 'day' + ", '+1 day')" * depth
             self.refused(reason, 'edgelog', 'query', f'SELECT {nested} FROM doors', *brokers)
+        for depth in range(24, 34):  # At some depth, only the checks are too deep for that parser.
+            nested = 'CAST(' * depth + 'day' + ' AS INTEGER)' * depth
+            command = self.capped('edgelog', 'query', f'SELECT {nested} FROM doors', *brokers)
+            done = subprocess.run(command, capture_output=True, text=True, timeout=300, check=False)
+            self.assertEqual(done.returncode != 0, 'overflow' in done.stderr, done.stderr)
 
     @exceeds("a request's body")
     @exceeds("an event's value")
@@ -225,12 +230,23 @@ class Limits(harness.TestCase):
 
     @exceeds('a Kafka request')
     def test_kafka_requests(self):
-        self.broker()
+        brokers = self.broker()
         names = struct.pack('>i', 1_000_000) + b''.join(b'\0\7t%06d' % n for n in range(1_000_000))
         for api, version in (3, 1), (15, 0), (42, 0):  # Metadata, DescribeGroups and DeleteGroups
             with Connection(self.port) as client, self.assertRaises(Closed):
                 client.send_frame(struct.pack('>hhih', api, version, 1, 0) + names)
                 client.read_exactly(4)
+        with Connection(self.port) as client, self.assertRaises(Closed):  # ListOffsets
+            client.send_frame(
+                struct.pack('>hhihii', 2, 1, 1, 0, -1, 1) + b'\0\5doors' + struct.pack('>i', 10**6) + bytes(12 * 10**6)
+            )
+            client.read_exactly(4)
+        self.call('edgelog', 'topic', 'create', 'doors', *brokers)
+        with Connection(self.port) as client:  # DescribeConfigs
+            client.send_frame(struct.pack('>hhihi', 32, 1, 1, 0, 99_000) + b'\2\0\5doors\xff\xff\xff\xff' * 99_000 + b'\1')
+            answer = client.read_exactly(struct.unpack('>i', client.read_exactly(4))[0])
+            self.assertIn(b'More resources than one request may name', answer)
+            self.assertLess(answer.count(b'min.insync.replicas'), 1000)
         with Connection(self.port) as client, self.assertRaises(Closed):
             client.socket.sendall(struct.pack('>i', 100 * MIB + 1))
             client.read_exactly(4)

@@ -32,6 +32,9 @@ enum ResourceType : std::int8_t {
 };
 enum Source : std::int8_t { topic_source = 1, static_broker_source = 4, default_source = 5 };
 
+// One description takes about 20 KiB of memory. So a request gets one for each topic that exists, and this many more.
+constexpr std::size_t spare_descriptions = 100;
+
 bool asked_for(const DescribeConfigsRequest::Resource& resource, std::string_view name) {
   const auto& keys = resource.configuration_keys;
   return !keys || keys->empty() || std::find(keys->begin(), keys->end(), name) != keys->end();
@@ -172,11 +175,12 @@ void handle_describe_configs(World& world, const Context& context, const wire::D
   const auto collected = collect<wire::DescribeConfigsResponse>(world, context);
   auto& response = collected->response;
   std::set<std::string_view> states;
+  std::size_t descriptions_left = world.controller.topics().size() + spare_descriptions;
   for (const auto& wanted : request.resources) {
     auto& out = response.results.emplace_back();
     out.resource_type = wanted.resource_type;
     out.resource_name = wanted.resource_name;
-    if (response.results.size() > response_resources_max) {
+    if (response.results.size() > response_resources_max || descriptions_left == 0) {
       out.error_code = ErrorCode::invalid_request;
       out.error_message = "More resources than one request may name.";
     } else if (wanted.resource_type == topic_resource) {
@@ -193,6 +197,7 @@ void handle_describe_configs(World& world, const Context& context, const wire::D
       out.error_code = ErrorCode::invalid_request;
       out.error_message = "Unsupported resource type: " + std::to_string(wanted.resource_type);
     }
+    if (!out.configs.empty()) --descriptions_left;
     if (out.error_code == ErrorCode::none) out.error_message = "";  // as Kafka, which has null for none elsewhere
     if (wanted.resource_type != topic_resource) continue;
     collected->expect();

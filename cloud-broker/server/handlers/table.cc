@@ -13,6 +13,8 @@ namespace {
 
 // Ten times as many as a cluster has topics. The answer takes some hundred bytes of memory for each name.
 constexpr std::size_t request_names_max = 100'000;
+// Some handlers answer fewer with an error (response_partitions_max).
+constexpr std::size_t request_partitions_max = 500'000;
 
 template <class Item>
 std::size_t length_of(const std::vector<Item>& list) {
@@ -38,12 +40,21 @@ std::size_t names_in(const Request& request) {
   return names;
 }
 
+template <class Request>
+std::size_t partitions_in(const Request& request) {
+  std::size_t partitions = 0;
+  if constexpr (requires { request.topics.front().partitions.size(); })
+    for (const auto& topic : request.topics) partitions += topic.partitions.size();
+  return partitions;
+}
+
 // Kafka closes the connection of a request that it cannot parse; so do we. This is the only way to a handler, and it
 // leads through the API's rule (access/README.md, A5).
 template <class Request, void (*handle)(World&, const Context&, const Request&)>
 void decode_and_handle(World& world, Context& context, Bytes body) {
   Request request;
-  if (!wire::decode_request(body, context.version, request) || names_in(request) > request_names_max) {
+  if (!wire::decode_request(body, context.version, request) || names_in(request) > request_names_max ||
+      partitions_in(request) > request_partitions_max) {
     world.metrics.malformed.add();
     return world.replies.close(context);
   }
