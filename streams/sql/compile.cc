@@ -241,6 +241,9 @@ Status use_rewritten(sqlite::Database& database, Draft& draft, Compiled& compile
         "call several modifiers, as in date(x, '+1 day', '+1 month'), or move long lists to a table");
   auto statement = database.prepare(rewritten);
   if (!statement && draft.merges_partial_rows) return statement.error();
+  if (!statement && query.is_question())
+    return query.sql_error(Code::invalid, "the SELECT cannot be checked (" + statement.error().what +
+                                              "); nest fewer functions, brackets or subqueries");
   if (!statement) {
     LOG(warning,
         "{}: the SELECT runs as it is written, so texts are not converted to numbers, and dates and bare "
