@@ -58,9 +58,9 @@ std::string why_not_converted(const ValueRule& line, std::string_view unit, Misf
 std::string why_suspect(const ValueRule& line, std::string_view unit, std::string_view json) {
   const auto wanted = kind_in_model(line.name);
   if (wanted && *wanted != kind_of_json(json))
-    return fmt::format(
-        "the event model wants a {} there; {}", name_of_kind(*wanted),
-        line.text.empty() ? "set `kind` or `map`" : "use `field`, or write a constant as `text = true` or `text = 1`");
+    return fmt::format("the event model wants a {} there; {}", name_of_kind(*wanted),
+                       line.text.empty() ? "set `kind` or `map`, or choose another name"
+                                         : "use `field`, or write a constant as `text = true` or `text = 1`");
   if (!line.from.empty() && unit.empty())
     return "the message names no unit, so the number was not converted; use `unit_field`";
   if (wanted && !unit.empty() && names_a_unit(line.name) && find_unit(line.name, unit) == nullptr)
