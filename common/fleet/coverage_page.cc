@@ -74,7 +74,6 @@ std::string encode(const PageRecord& record) {
   json::Builder out;
   out.integer("v", 1).integer("until_ms", record.until.value());
   if (record.backlog > 0) out.integer("backlog", record.backlog);
-  if (record.drained) out.boolean("drained", true);
   if (!record.sole_box.empty()) out.text("sole_box", record.sole_box);
   if (!record.unreported.id.empty())
     out.text("unreported_box", record.unreported.id).integer("unreported_backlog", record.unreported.backlog);
@@ -90,7 +89,6 @@ std::optional<PageRecord> decode_page_record(std::string_view value) {
   return PageRecord{.until = until,
                     .page = decode_coverage_page(fields->nested("page")),
                     .backlog = fields->integer("backlog"),
-                    .drained = fields->is_true("drained"),
                     .sole_box = fields->text("sole_box"),
                     .unreported = {fields->text("unreported_box"), fields->integer("unreported_backlog")}};
 }

@@ -188,20 +188,16 @@ void MqttUplink::published(std::uint64_t ticket, int reason) {
 }
 
 void MqttUplink::message(const io::MqttMessage& message) {
-  const bool answers = message.topic == uplink::ack_topic(agent_);
-  if (answers) awaits_test_ = false;
-  if (as_text(message.payload) == test_payload) return;
-  if (message.topic == uplink::topics_topic) spread_ = uplink::spread_in(message.properties);
-  if (message.retained) return;
-  if (uplink::TopicList list; !answers) {
-    if (uplink::decode(message.payload, list)) list_came(std::move(list));
-  } else if (uplink::SiteList own; uplink::decode(message.payload, own)) {
+  if (message.topic != uplink::ack_topic(agent_)) return;
+  awaits_test_ = false;
+  if (message.retained || as_text(message.payload) == test_payload) return;
+  if (uplink::SiteList own; uplink::decode(message.payload, own)) {
     if (!driver_->question_answered(own)) return;
     spread_ = uplink::bounded_spread(own.spread_ms);
     list_came(uplink::as_topic_list(own));
   } else {
     note_answers(message.payload);
-    driver_->uplink_message(message.topic, message.payload, false);
+    driver_->uplink_message(message.payload);
   }
 }
 
@@ -323,14 +319,6 @@ Result<std::uint64_t> MqttUplink::announce(const std::string& topic, Bytes paylo
   if (ticket && topic == uplink::state_topic(agent_)) state_ticket_ = *ticket;
   if (ticket && uplink::question_in(properties)) watch_.asked(*ticket);
   return ticket;
-}
-
-void MqttUplink::listen_to_broadcast(bool wanted) {
-  const std::string filter(uplink::topics_topic);
-  if (wanted)
-    link_.subscribe(filter);
-  else
-    link_.unsubscribe(filter);
 }
 
 // `stream`: the one for which a gateway must answer; empty if there is none.

@@ -29,7 +29,6 @@ class MqttUplink : public Uplink {
                                 bool retain) override;
   Result<std::uint64_t> announce(const std::string& topic, Bytes payload, const uplink::Properties& properties,
                                  bool retain) override;
-  void listen_to_broadcast(bool wanted) override;
   // The state topic says that the agent has stopped, unless offline is its last word already. A will is for those
   // who could not.
   void say_goodbye();

@@ -305,11 +305,6 @@ void Driver::tend() {
   ports_.log.tend();
   tell_usage();
   settle();
-  if (ports_.uplink.connected() && pulse_.begins_to_listen(now().now)) {
-    LOG(info, "no gateway answers this site's heartbeat; listening for the list that gateways up to 0.3 broadcast");
-    ports_.uplink.listen_to_broadcast(true);
-    say_online();  // which makes such a gateway send its list at once
-  }
   watch_backlog();
   publish_due_heartbeat();
   resume_inputs();  // there may be room now, without any commit

@@ -96,9 +96,8 @@ class Driver {
   void crowded(Duration spread);
   // `by_puback`: the MQTT server has just confirmed the publish, so the time that it took measures the link.
   void handed_over(std::uint64_t ticket, bool by_puback = true);
-  // A message on a topic of ours: answers, a call, or a list of topics. False: none of these, or malformed. What the
-  // MQTT server had retained is of an unknown time, and is not used.
-  bool uplink_message(const std::string& topic, Bytes payload, bool retained);
+  // A message on the site's topic of answers. False: it is of no known kind, or malformed.
+  bool uplink_message(Bytes payload);
   // The two steps that uplink_message() takes with the site's own list, for an uplink that holds it back between them.
   // False: it is out of date.
   bool question_answered(const uplink::SiteList& list);
@@ -183,7 +182,6 @@ class Driver {
   void probe_link();
   std::optional<Duration> urgent_linger() const;
   void ask_for_topic(Rank rank);
-  void adapt_to_link();
   void watch_backlog();
   void publish_heartbeat(HeartbeatDraft draft);
   void publish_due_heartbeat();

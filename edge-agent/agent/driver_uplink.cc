@@ -11,8 +11,6 @@
 namespace edgelog::agent {
 namespace {
 
-constexpr std::int64_t link_batch_bytes_min = 768;  // smaller batches would be mostly headers
-
 // Small changes are left out, so that the heartbeats of an idle site stay as short as they are.
 bool is_news(const uplink::LinkFigures& link, const uplink::LinkFigures& told) {
   const auto [slow, fast] = std::minmax(link.bytes_per_second, told.bytes_per_second);
@@ -139,16 +137,6 @@ std::optional<std::uint64_t> Driver::announce(const std::string& topic, Bytes pa
   return *ticket;
 }
 
-// Without pieces, whole batches must be small. A stream's window of them still has to fill the round trip.
-void Driver::adapt_to_link() {
-  const uplink::LinkFigures link = link_.estimate();
-  const std::int64_t bytes =
-      std::max({budget().piece_bytes, link_batch_bytes_min, link.bytes_per_second * to_millis(link.round_trip) / 3000});
-  core_.set_link_batch_bytes(
-      static_cast<std::int32_t>(queue_.cuts() ? LinkBudget::unlimited : std::min(bytes, LinkBudget::unlimited)));
-  pulse_.set_link(link);
-}
-
 // Streams that block stop an eighth below the log's limit.
 void Driver::watch_backlog() {
   const LogUsage usage = ports_.log.usage();
@@ -164,7 +152,7 @@ void Driver::connected() {
   reading_.clear();
   given_up_.clear();
   queue_.clear();
-  adapt_to_link();
+  pulse_.set_link(link_.estimate());
   pulse_.connected();
   repeat_stamp();
   publish_heartbeat();  // first, so that the gateway need not call for one
@@ -191,21 +179,14 @@ void Driver::disconnected() {
 
 void Driver::handed_over(std::uint64_t ticket, bool by_puback) {
   by_puback ? link_.confirmed(now().now, ticket) : link_.forget(ticket);
-  adapt_to_link();
+  pulse_.set_link(link_.estimate());
   pulse_.taken(now().now, ticket);
   queue_.taken(ticket);
   settle();
 }
 
-bool Driver::uplink_message(const std::string& topic, Bytes payload, bool retained) {
-  if (retained) return topic == uplink::topics_topic;
-  if (topic == uplink::topics_topic) {
-    uplink::TopicList list;
-    if (!uplink::decode(payload, list)) return false;
-    listed(list);
-  } else if (topic != uplink::ack_topic(config_.agent)) {
-    return false;
-  } else if (uplink::Answers answers; uplink::decode(payload, answers)) {
+bool Driver::uplink_message(Bytes payload) {
+  if (uplink::Answers answers; uplink::decode(payload, answers)) {
     core_.step(ports_.clock(), answers, effects_);
     if (ports_.acknowledged && !answers.batches.empty()) ports_.acknowledged(core_.acknowledgements());
     settle();
@@ -232,7 +213,6 @@ bool Driver::uplink_message(const std::string& topic, Bytes payload, bool retain
 }
 
 bool Driver::question_answered(const uplink::SiteList& list) {
-  const bool listened = pulse_.listens();
   if (!pulse_.answered(list)) return false;
   stamp_heard_ = stamp_heard_ || list.number == stamped_question_;
   for (const uplink::Erasure& erasure : list.erasures)
@@ -241,17 +221,11 @@ bool Driver::question_answered(const uplink::SiteList& list) {
   for (const uplink::Erasure& deletion : list.deletions)
     if (deletion.at <= list.gateway_time) deletions[deletion.topic] = deletion.at;
   core_.topics_deleted(deletions);
-  queue_.listed(list.number, list.assembled);
-  adapt_to_link();
-  if (listened) ports_.uplink.listen_to_broadcast(false);
+  if (list.assembled) queue_.listed(*list.assembled);
   return true;
 }
 
 void Driver::listed(const uplink::TopicList& list) {
-  if (pulse_.listens()) {  // so this list is a broadcast
-    queue_.listed(0, std::nullopt);
-    adapt_to_link();
-  }
   core_.step(ports_.clock(), list, effects_);
   settle();
 }

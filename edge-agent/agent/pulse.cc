@@ -18,7 +18,7 @@ constexpr Duration backlog_period_max = seconds(40);
 // A larger publish may need longer on a slow link than the agent waits for a PUBACK.
 constexpr std::size_t announced_bytes_min = (8 << 10) + 1;
 constexpr Duration upload_afterglow = seconds(8);  // the next large batch needs no announcement of its own
-constexpr Duration question_timeout = seconds(3), crowd_timeout_max = seconds(5);
+constexpr Duration question_timeout = seconds(3);
 
 std::int32_t number_after(std::int32_t number) {
   return number == std::numeric_limits<std::int32_t>::max() ? 1 : number + 1;
@@ -49,7 +49,7 @@ bool Pulse::due(Instant now, const Vitals& vitals) const {
   if (asked_at_ == never) return was_connected_;
   Duration period = period_;
   if (vitals.unsettled || bytes_ >= busy_bytes || follow_ups_ > 0) period = std::min(period, backlog_period_);
-  if ((last_answered_ != last_asked_ && question_ticket_ == 0) || listens_) period = std::min(period, fast_pulse);
+  if (last_answered_ != last_asked_ && question_ticket_ == 0) period = std::min(period, fast_pulse);
   if (now - asked_at_ >= period) return true;
   return has_news(now, vitals) && news_free_at_ - now <= news_allowance;
 }
@@ -91,21 +91,12 @@ bool Pulse::answered(const uplink::SiteList& list) {
   if (list.number < last_answered_ || list.number > last_asked_) return false;
   last_answered_ = list.number;
   unanswered_since_ = never;
-  listens_ = false;
-  spread_ = milliseconds(std::max(list.spread_ms, 0));
   return true;
 }
 
 bool Pulse::awaits_urgent_answer(Instant now) const {
-  return last_answered_ < urgent_question_ && !listens_ &&
+  return last_answered_ < urgent_question_ &&
          (unanswered_since_ == never || now < unanswered_since_ + question_timeout);
-}
-
-bool Pulse::begins_to_listen(Instant now) {
-  if (listens_ || unanswered_since_ == never) return false;
-  // A large fleet that returns together waits longer for its answers, and must not add to the load then.
-  listens_ = now >= unanswered_since_ + question_timeout + std::min(spread_, crowd_timeout_max);
-  return listens_;
 }
 
 }  // namespace edgelog::agent

@@ -44,10 +44,6 @@ class Pulse {
 
   // False: the list is for another run of the agent, or a later one has overtaken it.
   bool answered(const uplink::SiteList& list);
-  // True once, when a question has gone unanswered: the gateway may be of 0.3 or earlier.
-  bool begins_to_listen(Instant now);
-  // It needs the broadcast list, and sends a heartbeat every 10 s. That lasts across connections, until an answer.
-  bool listens() const { return listens_; }
 
  private:
   bool uploading(Instant now) const { return !large_tickets_.empty() || now < uploading_until_; }
@@ -55,13 +51,12 @@ class Pulse {
 
   const Duration period_;
   Duration backlog_period_ = seconds(10);
-  Duration spread_{0};  // as the gateway told it last
   std::int32_t last_asked_ = 0, last_answered_ = 0, urgent_question_ = 0;
   std::uint64_t question_ticket_ = 0;  // 0: the server has taken the last heartbeat
   Instant asked_at_ = never;           // on this connection
   Instant unanswered_since_ = never;   // the server took a question then, and no list has come since
   Instant news_free_at_{};             // when the allowance for news is whole again
-  bool was_connected_ = false, called_ = false, listens_ = false;
+  bool was_connected_ = false, called_ = false;
   Vitals told_;
   bool told_uploading_ = false;
   std::size_t bytes_ = 0;  // published since the last heartbeat

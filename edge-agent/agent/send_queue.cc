@@ -15,7 +15,6 @@ constexpr std::size_t spare_places = 2;  // for urgent events and heartbeats
 constexpr std::ptrdiff_t begun_max = 4;  // batches of one rank that are half sent; each takes room at the gateway
 constexpr std::size_t progress_max = 128;
 constexpr std::int8_t prompt_passes_max = 8;  // then a batch that keeps failing waits for the core's timeout
-constexpr std::int32_t broadcasts_max = 5;    // a gateway sends one every 10 s during its first 30 s
 constexpr std::int64_t leader_share = 3;      // bytes of the highest rank for each byte of the others
 
 }  // namespace
@@ -59,7 +58,6 @@ bool SendQueue::is_waiting() const {
 }
 
 std::int64_t SendQueue::bytes_before_urgent(bool is_awaited) const {
-  if (!cuts_) return 0;
   const auto bytes_before = [&](auto end) {
     std::int64_t bytes = 0;
     for (auto flight = flights_.begin(); flight != end; ++flight) bytes += flight->second.cuttable_bytes;
@@ -74,21 +72,10 @@ std::int64_t SendQueue::bytes_before_urgent(bool is_awaited) const {
   return most;
 }
 
-// Question 0 stands for a broadcast list. A gateway that takes pieces broadcasts too when it starts, so only many
-// broadcasts without an answer between them, which question_ counts below zero, withdraw the offer.
-//
-// Two gateways may serve a shard for a while, and then one that takes pieces is enough. A list cannot know of the
-// pieces that were under way, so it counts only for batches of which this connection has sent nothing.
-void SendQueue::listed(std::int32_t question, const std::optional<std::vector<uplink::Assembled>>& assembled) {
-  if (question == 0) {
-    question_ = std::clamp(question_ - 1, -broadcasts_max, -1);
-    cuts_ = cuts_ && question_ > -broadcasts_max;
-    return;
-  }
-  cuts_ = assembled.has_value() || (cuts_ && question == question_);
-  question_ = question;
-  if (!assembled) return;
-  for (const uplink::Assembled& one : *assembled)
+// A list cannot know of the pieces that were under way, so it counts only for batches of which this connection has sent
+// nothing.
+void SendQueue::listed(const std::vector<uplink::Assembled>& assembled) {
+  for (const uplink::Assembled& one : assembled)
     if (one.bytes > 0 && progress_.size() < progress_max && find_progress(one.id) == nullptr)
       progress_.push_back({one.id, one.bytes});
 }
@@ -168,7 +155,7 @@ SendQueue::Candidate SendQueue::candidate_of(StreamId stream, Line& line, const 
   Entry& entry = line.entries.front();
   const std::int64_t total = std::ssize(entry.outgoing.payload);
   Candidate candidate{stream, ports_.rank(stream), line.served, std::nullopt, total};
-  if (!cuts_ || !entry.outgoing.batch) return candidate;
+  if (!entry.outgoing.batch) return candidate;
   const Progress* const progress = progress_of(entry);
   if (progress != nullptr && progress->refusal == uplink::PieceReceipt::send_whole) return candidate;
   const std::int32_t offset = progress != nullptr && progress->offset <= total ? progress->offset : 0;

@@ -55,10 +55,9 @@ class SendQueue {
   // Forgets everything that belongs to a connection.
   void clear();
 
-  // A gateway has answered a heartbeat. `assembled` is what it holds, or nothing if it takes no pieces.
-  void listed(std::int32_t question, const std::optional<std::vector<uplink::Assembled>>& assembled);
+  // A gateway has answered a heartbeat. `assembled` is what it holds.
+  void listed(const std::vector<uplink::Assembled>& assembled);
   void follow(const uplink::PieceReceipt& receipt);
-  bool cuts() const { return cuts_; }
   // Something waits for the link.
   bool is_waiting() const;
   // The bytes under way that hold up an urgent stream, and that a new connection could send in pieces behind it.
@@ -117,8 +116,6 @@ class SendQueue {
   std::vector<PublishId> finished_, incomplete_;
   std::uint64_t turn_ = 0;
   std::int64_t owed_bytes_ = 0;  // to the streams below the highest rank that waits
-  std::int32_t question_ = 0;    // whose answers decided cuts_
-  bool cuts_ = false;
 };
 
 }  // namespace edgelog::agent

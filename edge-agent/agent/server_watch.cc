@@ -183,10 +183,10 @@ std::optional<ServerWatch::Stall> ServerWatch::stall(Instant now, std::int64_t t
     return Stall{fmt::format("batches for {} {}: see /readyz of the gateway and the brokers", topic, what), topic};
   }
   if (listed_at_ ? asked_at_ != never && late(asked_at_, question_timeout_max) : late(connected_at_, one_list_timeout))
-    return Stall{fmt::format("no gateway has told the topics: is one running, does it reach the brokers, and may this "
-                             "agent read {}?",
-                             uplink::topics_topic),
-                 ""};
+    return Stall{
+        "no gateway has told the topics: is one running, does it reach the brokers, and may this agent read its "
+        "topic below edgelog/1/ack?",
+        ""};
   return std::nullopt;
 }
 

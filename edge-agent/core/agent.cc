@@ -107,7 +107,6 @@ void Agent::step(Moment moment, const Connected& in, Effects& out) {
 
 void Agent::step(Moment moment, const Disconnected&, Effects& out) {
   State& state = parts_->state;
-  count_cut_offs(state);
   state.connected = state.listed = false;
   forget_publishes(state);
   parts_->go_on(moment, out);
@@ -143,7 +142,7 @@ void Agent::step(Moment moment, const uplink::TopicList& in, Effects& out) {
   state.topics.clear();
   for (const uplink::TopicEntry& entry : in.topics) state.topics[entry.name] = entry;
   state.listed = state.connected;
-  state.heard_of_deletions = std::exchange(state.own_list_coming, false);
+  state.heard_of_deletions = true;
   state.list_unheeded = false;
   for (auto& [id, stream] : state.streams) {
     state.list_unheeded = state.list_unheeded || !stream->in_state(Flowing{});
@@ -222,7 +221,6 @@ void Agent::topics_deleted(const std::map<std::string, WallMillis>& deletions) {
     stream->copies.deleted_at = found == deletions.end() ? WallMillis{-1} : found->second;
     if (awaits_deletions(parts_->state, *stream)) std::get<Looking>(stream->state).due = Instant{};
   }
-  parts_->state.own_list_coming = true;
 }
 
 void Agent::keep_birth(BirthRow row) { parts_->state.journal.add(PutBirth{std::move(row)}); }
@@ -240,8 +238,6 @@ void Agent::add_gap(Moment moment, Gap gap) { agent::add_gap(parts_->state, mome
 std::optional<WallMillis> Agent::true_time(Moment moment) const {
   return parts_->state.site_clock.is_certain() ? std::optional(best_time(moment)) : std::nullopt;
 }
-
-void Agent::set_link_batch_bytes(std::int32_t bytes) { parts_->state.link_batch_bytes = bytes; }
 
 std::vector<Acknowledgement> Agent::acknowledgements() const {
   std::vector<Acknowledgement> all;

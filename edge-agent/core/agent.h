@@ -117,9 +117,6 @@ class Agent {
   // Too much is not durable yet. A message that is blocked now does not show that the log is full.
   bool waits_for_commit() const;
 
-  // A batch that is clearly larger than this is split before its first publish. This is for a thin link to a gateway
-  // that takes no pieces.
-  void set_link_batch_bytes(std::int32_t bytes);
   // An urgent event waits at most so long for the answer to its stream's previous batch. Nothing: it waits for it.
   void set_urgent_linger(std::optional<Duration> linger);
   Rank rank(StreamId) const;

@@ -55,7 +55,6 @@ void copy_to_dead_letters(State& state, Moment moment, const BatchRow& batch, Ev
   row.oldest = row.newest = row.taken = timestamp_now(state, moment, letters);
   row.bytes = batch.bytes;  // until the driver says what they came to
   number(lane, row);
-  copy.sized_in = state.journal.open_id();
   lane.batches.push_back(copy);
   account(letters, row.bytes);
   letters.row.floor = row.newest;

@@ -113,8 +113,6 @@ bool mark_next(State& state, Moment moment, Stream& stream) {
   Batch* batch = next_batch(state, moment, stream);
   if (batch == nullptr) return false;
   Lane& lane = stream.lanes.front();
-  if (!fit_to_link(state, stream, in_flight(stream))) return false;
-  batch = &lane.batches[in_flight(stream)];
   const bool old = is_old_batch(state, moment.now, lane, batch->row);
   if (old && lane.row.opening < state.opening()) {  // rule 8
     begin_recovery(state, moment, stream, {too_old});
@@ -137,7 +135,6 @@ void flow(State& state, Moment moment, Stream& stream, Effects& out) {
   if (stream.lanes.empty()) return;
   if (stream.lanes.front().row.must_resolve)
     return begin_recovery(state, moment, stream, {stream.lanes.front().resolve_cause});
-  if (outlasts_connections(state, stream)) return begin_recovery(state, moment, stream, {"too large for the link"});
   set_limit(state, moment.now, stream);
   if (has_large_batch(state, stream)) {
     if (!split_oversize_batch(state, stream))
@@ -443,7 +440,7 @@ Instant pump_due(const State& state, const Stream& stream) {
   if (stream.lanes.empty() || !has_place(state, stream) || waits_for_large_batch(state, stream)) return never;
   const Lane& lane = stream.lanes.front();
   Instant due = stream.window.deadline();
-  if (!stream.window.has_room() || waits_for_size(state, stream, in_flight(stream))) return due;
+  if (!stream.window.has_room()) return due;
   if (in_flight(stream) < lane.batches.size() || lane.row.must_resolve) return Instant{};
   if (lane.empty() && !lane.is_current) return stream.lanes.size() > 1 ? Instant{} : due;
   return std::min(due, linger_end(state, stream, lane));

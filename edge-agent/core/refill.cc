@@ -43,7 +43,7 @@ void note_place(State& state, const Stream& stream, EventIndex first, EventIndex
 }
 
 std::int32_t refill_batch_bytes(const State& state, const Stream& stream) {
-  const std::int32_t bytes = std::min(batch_bytes(state), state.link_batch_bytes);
+  const std::int32_t bytes = batch_bytes(state);
   const auto topic = state.topics.find(stream.row.topic);
   const std::int32_t topic_max = topic == state.topics.end() ? 0 : topic->second.message_bytes_max;
   return topic_max > 0 ? std::min(bytes, topic_max) : bytes;
@@ -228,8 +228,7 @@ void pump_refill(State& state, Moment moment, Stream& stream, Effects& out) {
   // A log that was restored again would take the first batch of an id, whatever it lacks before that.
   if (stream.refill.listed_epoch != stream.refill.epoch)
     return recover_again(state, moment, stream, "the leader changed during a refill");
-  if (may_be_forgotten(state, moment.now, row) || row.bytes > state.payload_bytes_max ||
-      outlasts_connections(state, stream))
+  if (may_be_forgotten(state, moment.now, row) || row.bytes > state.payload_bytes_max)
     return recover_again(state, moment, stream, "a batch of the refill has become too old or too large");
   if (row.sequence == 0 && refilling.sendings == 0)
     out.push_back(Notice{"stream " + stream.row.topic + ": the log went back; sending up to " +

@@ -16,8 +16,7 @@ void doubt_known_deletions(State&, const Stream&, LeaderEpoch now);
 // Takes any look, even one that is no longer awaited. After a loss it may show a late copy below every place that the
 // stream knows for its events, and retention may remove that copy before the next look.
 void note_sightings(State&, const Stream&, const uplink::LookAnswer&);
-// A list that is broadcast names no deletions, so the look is repeated until the site's own list has come. Gateways up
-// to 0.3 never send one, so this is true only a few times.
+// Only a list can tell that the loss is a deletion, so the look is repeated, a few times at most, until one has come.
 bool postpones_refill(const State&, Stream&);
 bool awaits_deletions(const State&, const Stream&);
 // Whether the stream's last delivery went to the former server, and the new one is to get those events.

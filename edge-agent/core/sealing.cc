@@ -81,7 +81,6 @@ Batch& seal_front(State& state, Moment moment, Stream& stream, Lane& lane) {
   lane.unsealed.erase(lane.unsealed.begin(), lane.unsealed.begin() + static_cast<std::ptrdiff_t>(run.events));
   lane.unsealed_bytes -= run.bytes;
   lane.linger_from = moment.now;
-  batch.sized_in = state.journal.open_id();
   close_gaps(stream, run.first, run.last);
   lane.batches.push_back(batch);
   ++state.counts.batches_sealed;

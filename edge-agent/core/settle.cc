@@ -113,7 +113,7 @@ struct Settlement {
     batch.row.published = false;
     batch.row.anew = true;
     batch.offset = Offset{-1};
-    batch.refusals = batch.cut_offs = 0;
+    batch.refusals = 0;
     batch.refused_since = never;
     number(lane, batch.row);
     state.counts.events_renumbered += static_cast<std::uint64_t>(batch.row.count());

@@ -60,15 +60,13 @@ struct State {
   bool connected = false;
   Instant connected_at{}, log_heard_at{};
   bool listed = false;              // a list of topics came since
-  bool heard_of_deletions = false;  // the last of those lists was the site's own, which names deleted topics
-  bool own_list_coming = false;     // the next one is
+  bool heard_of_deletions = false;  // a list, which names deleted topics, has come since the last unforeseen loss
   bool list_unheeded = false;       // the last one came while a stream was in a check or a recovery
   std::map<std::string, uplink::TopicEntry> topics;
   Duration memory{0};         // of the log for a producer id; 0: not told
   std::uint32_t leaving = 0;  // publishes that the MQTT server has not taken yet
   std::uint64_t last_publish = 0;
   std::uint64_t large_publish = 0;             // the large batch among them; 0: there is none
-  std::int32_t link_batch_bytes = INT32_MAX;   // see Agent::set_link_batch_bytes()
   std::optional<Duration> urgent_linger;       // see Agent::set_urgent_linger()
   std::int32_t payload_bytes_max = INT32_MAX;  // of the latest MQTT server
   // Each opening begins anywhere: an answer to another life's question must not pass for one to ours.

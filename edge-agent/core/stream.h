@@ -34,11 +34,9 @@ struct Batch {
   Offset offset{-1};           // once answered
   LeaderEpoch leader_epoch{-1};
   std::uint64_t last_publish = 0;  // see Stream::leaving
-  std::int64_t sized_in = 0;       // row.bytes is an estimate until this transaction is durable
   Instant sent_at{};
   Instant refused_since = never;  // answered with an error that may last
   std::uint32_t refusals = 0;     // since it is the oldest in flight
-  std::uint32_t cut_offs = 0;     // connections that ended while it was the oldest in flight
 };
 
 struct Lane {
@@ -101,7 +99,6 @@ struct Refilling {
   std::optional<BatchRow> batch = {};  // once `next` is sealed
   Instant due{};
   std::uint32_t sendings = 0;
-  std::uint32_t cut_offs = 0;  // connections that ended without an answer to `batch`
   Instant refused_since = never;
 };
 // The renumbering, or that the log went back, is on its way to the disk.

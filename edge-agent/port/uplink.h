@@ -26,8 +26,6 @@ class Uplink {
                                          bool retain) {
     return publish(topic, payload, std::nullopt, retain);
   }
-  // Whether the list that gateways broadcast is wanted, on this and later connections. At first it is not.
-  virtual void listen_to_broadcast(bool) {}
 };
 
 }  // namespace edgelog::agent

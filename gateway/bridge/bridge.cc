@@ -7,7 +7,6 @@
 #include "common/base/assert.h"
 #include "common/base/log.h"
 #include "common/text/numbers.h"
-#include "common/uplink/spread.h"
 #include "gateway/bridge/batch_facts.h"
 #include "gateway/core/errors.h"
 
@@ -49,7 +48,6 @@ Bridge::Bridge(BridgeConfig config, Ports ports, Events events, std::uint64_t se
       core_(config.core, seed),
       assemblies_({.batch_bytes_max = config.core.batch_bytes_max}),
       topics_(config.topics, ports_.client, ports_.timer, topic_events()),
-      sites_([this](const std::string& topic) { return topics_.is_configured(topic); }),
       outbox_(ports_.uplink),
       reader_(generation_, ports_.client, {.plain_bytes_max = plain_bytes_max(config.core.batch_bytes_max)}),
       fleet_(config.fleet, config.name, ports_.client, ports_.timer),
@@ -150,7 +148,6 @@ void Bridge::on_alarm() {
   check_reading();
   if (ports_.timer.now() >= core_.deadline()) feed(Tick{});
   outbox_.flush(ports_.timer.now(), ports_.wall());
-  publish_list();
   tell_sites();
   courier_.tick();
   commands_.tick();
@@ -170,6 +167,8 @@ void Bridge::topics_known(TopicsKnown known) {
     for (uplink::TopicPartition& partition : topic.partitions)
       partition = {generation_.for_agents(partition.end), generation_.for_agents(partition.leader_epoch)};
   feed(known);
+  knows_topics_ = true;
+  attend();
 }
 
 void Bridge::judge_look(const std::string& topic, std::int16_t error) {
@@ -238,7 +237,7 @@ void Bridge::check_reading() {
   if (read_check_.due(now) && ports_.uplink.publish(read_check_.topic(), {}, false, {})) read_check_.sent(now);
 }
 
-void Bridge::attend() { membership_.attend(attendance_.wanted(ports_.timer.now())); }
+void Bridge::attend() { membership_.attend(attendance_.wanted(ports_.timer.now()) && knows_topics_); }
 
 void Bridge::schedule() {
   topics_.poll_by(sites_.poll_due());
@@ -248,7 +247,7 @@ void Bridge::schedule() {
   if (former_) at = std::min(at, former_->deadline());
   // A turn later, so that what is answered together is told together.
   if (ports_.uplink.connected())
-    at = std::min({at, outbox_.deadline(), list_ ? list_retry_at_ : never, read_check_.deadline(ports_.timer.now()),
+    at = std::min({at, outbox_.deadline(), read_check_.deadline(ports_.timer.now()),
                    std::max({sites_.send_due(), sites_retry_at_, courier_.erasures_due()})});
   ports_.timer.wake_at(at);
   due_ = at <= ports_.timer.now();
@@ -280,11 +279,13 @@ void Bridge::connected() {
   membership_.set_server(tokens_.next());
   token_due_ = {};
   outbox_.room();
-  list_retry_at_ = sites_retry_at_ = {};
+  sites_retry_at_ = {};
   sites_.session_started(ports_.timer.now());
   commands_.core().session_started();
   feed(SessionStarted{});
-  topics_.start();  // the server may have forgotten the list
+  // Gateways up to 0.9 have left a retained list there, which shows each site the names of all topics.
+  ports_.uplink.publish(std::string(uplink::topics_topic), {}, true, {});
+  topics_.start();
   schedule();
 }
 
@@ -304,9 +305,9 @@ void Bridge::acknowledged(const std::string& topic, int reason) {
     return;
   }
   if (!taken) metrics_.publishes_refused.add();
-  if (topic != uplink::topics_topic) return;
+  if (topic != token_topic) return;
   events_.state("mqtt publish", taken ? "" : fmt::format("{}: refused, reason {:#x}", topic, reason));
-  attendance_.list_answered(taken);
+  attendance_.token_answered(taken);
   attend();
   schedule();
 }
@@ -321,7 +322,6 @@ void Bridge::filters_refused(const std::string& which, const std::vector<std::st
 
 void Bridge::room() {
   outbox_.flush(ports_.timer.now(), ports_.wall());
-  publish_list();
   tell_sites();
   commands_.core().room();
   schedule();
@@ -363,9 +363,12 @@ void Bridge::state_came(const std::string& agent, const UplinkMessage& message) 
   if (state != "online" && state != "offline") return metrics_.bad_messages.add();
   const auto pulse = uplink::pulse_in(message.properties);
   fleet_.state(agent, state == "online", ports_.wall(), pulse.value_or(Duration{0}));
-  if (state == "online") return sites_.online(ports_.timer.now(), agent, pulse.has_value());
+  if (state == "online") {
+    if (pulse) sites_.online(ports_.timer.now(), agent);  // An agent without a pulse would not understand a call.
+    return;
+  }
   sites_.offline(agent);
-  courier_.offline(agent, uplink::is_goodbye(message.properties));
+  courier_.offline(agent);
   commands_.core().offline(ports_.wall(), agent);
 }
 
@@ -480,12 +483,9 @@ void Bridge::perform(const Read& effect) {
 }
 
 void Bridge::perform(const PublishTopics& effect) {
-  auto broadcast = sites_.polled(ports_.timer.now(), ports_.wall(), effect.list);
+  sites_.polled(ports_.timer.now(), ports_.wall(), effect.list);
   // A list that names a new topic without the erasure of the old one would let its events return.
   if (sites_.send_due() <= ports_.timer.now()) courier_.refresh_erasures();
-  if (!broadcast) return;
-  list_ = std::move(broadcast);
-  list_retry_at_ = {};
 }
 
 Duration Bridge::spread() const { return milliseconds(fleet_.metrics().agents.value() * spread_ms_per_agent); }
@@ -499,18 +499,6 @@ void Bridge::tell_sites() {
                     return ports_.uplink.answer(uplink::ack_topic(agent), payload);
                   });
   sites_retry_at_ = sent ? Instant{} : now + no_place_pause;
-}
-
-void Bridge::publish_list() {
-  // What is old must not get a fresh time: another list comes as soon as the log answers.
-  if (list_ && ports_.timer.now() - topics_.last_known() >= log_silence_max) list_.reset();
-  if (!list_) return;
-  list_->gateway_time = ports_.wall();
-  if (ports_.uplink.publish(std::string(uplink::topics_topic), uplink::encode(*list_), true,
-                            {{std::string(uplink::spread_property), std::to_string(to_millis(spread()))}}))
-    list_.reset();
-  else
-    list_retry_at_ = ports_.timer.now() + no_place_pause;
 }
 
 void Bridge::perform(const Subscribe& effect) {

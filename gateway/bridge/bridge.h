@@ -109,7 +109,6 @@ class Bridge final : public UplinkEvents {
   void heartbeat_came(const std::string& agent, const UplinkMessage& message);
   void own(const Shards& shards);
   void produced(Ticket ticket, const client::ProduceResult& result);
-  void publish_list();
   void tell_sites();
   Duration spread() const;
   Topics::Events topic_events();
@@ -151,11 +150,11 @@ class Bridge final : public UplinkEvents {
   record::Scratch scratch_;
   std::map<Ticket, Payload> payloads_;
   std::uint64_t last_ticket_ = 0;
-  std::optional<uplink::TopicList> list_;  // to be published
-  Instant list_retry_at_{}, sites_retry_at_{};
+  Instant sites_retry_at_{};
   bool due_ = false;  // the alarm rings in the next turn, whatever comes until then
   bool log_reached_ = false;
-  std::string mqtt_trouble_;  // as it was logged last
+  bool knows_topics_ = false;  // It could serve a shard.
+  std::string mqtt_trouble_;   // as it was logged last
 };
 
 }  // namespace edgelog::gateway

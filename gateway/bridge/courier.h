@@ -47,9 +47,7 @@ class Courier {
   void own(const Shards& shards) { stamps_.own(ports_.timer.now(), shards); }
   // Of an agent of 0.4 or later.
   void heartbeat(const std::string& agent, const UserProperties& properties);
-  void offline(const std::string& agent, bool said_goodbye) {
-    stamps_.offline(ports_.timer.now(), agent, said_goodbye);
-  }
+  void offline(const std::string& agent) { stamps_.offline(ports_.timer.now(), agent); }
   // The log's coverage record of this agent is out of date, so its heartbeats prove nothing yet.
   bool awaits_report(const std::string& agent) const;
   void fleet_record_written(const std::string& agent, std::string_view value);

@@ -12,8 +12,6 @@ namespace {
 constexpr std::size_t archived_agents_max = 200'000;
 constexpr Duration claim_stored_every = seconds(6 * 3600LL);
 constexpr std::int64_t page_allowed_every_ms = 7 * 86'400'000LL;
-// An agent that stops sends a heartbeat and its goodbye together. Up to 0.8, only that tells its goodbye from its will.
-constexpr std::int64_t goodbye_within_ms = 500;
 
 bool has_hash(const std::vector<std::uint64_t>& hashes, std::string_view text) {
   return std::ranges::count(hashes, fnv1a(text)) > 0;
@@ -29,16 +27,15 @@ bool add_hash(std::vector<std::uint64_t>& hashes, std::string_view text) {
 fleet::PageRecord claim_before(const std::string& box, fleet::PageRecord claim) {
   const fleet::UnreportedBox earlier = std::exchange(claim.unreported, {});
   if (earlier.id.empty() || earlier.id == box) return claim;
-  claim.drained = false;
   claim.backlog += earlier.backlog;
   return claim;
 }
 
 // The old box's claim decides whether there is a gap, so what an unreported box has left is only added to it.
 fleet::PageRecord with_unreported(const std::string& box, const fleet::PageRecord& left, fleet::PageRecord claim) {
-  if (left.drained && claim.unreported.id != box) return claim;
+  if (left.backlog == 0 && claim.unreported.id != box) return claim;
   claim = claim_before(box, std::move(claim));
-  if (!left.drained) claim.unreported = {box, left.backlog};
+  if (left.backlog > 0) claim.unreported = {box, left.backlog};
   return claim;
 }
 
@@ -75,8 +72,7 @@ void SiteArchive::logged(std::string_view key, std::optional<std::string_view> v
   }
   add_hash(known->pages, named->page);
   known->first_page_at = std::min(known->first_page_at, record->until);
-  known->delivered.drained = false;  // It runs again.
-  known->delivered.backlog = 0;
+  known->delivered.backlog = 0;  // It runs again.
   known->delivered.unreported = {};
   if (add_hash(known->boxes, record->page->box)) known->box_since = record->page->since;
 }
@@ -120,8 +116,6 @@ std::optional<SiteArchive::Record> SiteArchive::claim(const std::string& agent, 
   if (!is_online) {
     for (const json::Object& stream : told.objects("streams"))
       next.backlog += std::clamp<std::int64_t>(stream.integer("backlog"), 0, INT32_MAX);
-    next.drained = next.backlog == 0 && told.integer("since_ms") - told.integer("seen_ms") <= goodbye_within_ms &&
-                   (sender.said_goodbye || !names_box);
   }
   const std::string& box = names_box ? sender.box : sender.run;
   if (known->second.page.empty() && (!has_box || stored.sole_box == box)) next.sole_box = box;

@@ -110,7 +110,7 @@ bool Topics::listed(const std::string& name, const client::TopicState& state) co
 }
 
 bool Topics::is_used(const std::string& name) const {
-  return is_configured(name) || demand_.contains(name) || events_.in_use(name);
+  return names(config_.rules, name) || demand_.contains(name) || events_.in_use(name);
 }
 
 std::vector<std::string> Topics::listed_now() const {

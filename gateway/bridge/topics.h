@@ -64,7 +64,6 @@ class Topics {
   // The next cycle begins by then, unless the last one has failed. The latest call counts.
   void poll_by(Instant at) { wanted_ = at; }
   // Whether a rule names the topic, rather than allowing any.
-  bool is_configured(const std::string& topic) const { return names(config_.rules, topic); }
   void tick();
   Instant deadline() const;
   Instant last_known() const { return last_known_; }

@@ -4,12 +4,12 @@ namespace edgelog::gateway {
 
 void Attendance::connected() {
   connected_ = true;
-  list_taken_ = filters_refused_ = can_read_ = false;
+  token_taken_ = filters_refused_ = can_read_ = false;
 }
 
 void Attendance::disconnected(Instant now) {
   if (!connected_) return;
-  connected_ = list_taken_ = false;
+  connected_ = token_taken_ = false;
   // A connection that comes and goes does not begin its absence anew each time.
   if (wanted_ && absent_at_ == never) absent_at_ = now + absence_max_;
 }
@@ -19,8 +19,8 @@ void Attendance::filters_refused(bool refused) {
   judge();
 }
 
-void Attendance::list_answered(bool taken) {
-  list_taken_ = taken;
+void Attendance::token_answered(bool taken) {
+  token_taken_ = taken;
   if (!taken) wanted_ = false;
   judge();
 }
@@ -33,7 +33,7 @@ void Attendance::can_read(bool can) {
 
 void Attendance::judge() {
   if (filters_refused_) wanted_ = false;
-  if (!connected_ || !list_taken_ || filters_refused_ || !can_read_) return;
+  if (!connected_ || !token_taken_ || filters_refused_ || !can_read_) return;
   wanted_ = true;
   absent_at_ = never;
 }

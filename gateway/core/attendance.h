@@ -1,6 +1,6 @@
 #pragma once
 // Whether this gateway takes part in the group that shares the shards. A member whose MQTT does not work would
-// keep shards from those whose does: so it joins once the server has taken the topic list on this connection
+// keep shards from those whose does: so it joins once the server has taken its token on this connection
 // (behind the answers to all subscriptions) and delivered a message, and leaves when that cannot be helped for a while.
 // Pure.
 #include "common/base/time.h"
@@ -14,8 +14,8 @@ class Attendance {
   void disconnected(Instant now);
   // Whether the server refuses a subscription; none of a new connection is, until it says so.
   void filters_refused(bool refused);
-  // The server's answer to a topic list.
-  void list_answered(bool taken);
+  // The server's answer to the token that the gateway publishes every 10 s.
+  void token_answered(bool taken);
   // Whether the server delivers messages; not known at the begin of a connection.
   void can_read(bool can);
   // This process ends: never again.
@@ -30,7 +30,7 @@ class Attendance {
   void judge();
 
   const Duration absence_max_;
-  bool connected_ = false, list_taken_ = false, filters_refused_ = false, can_read_ = false, ended_ = false;
+  bool connected_ = false, token_taken_ = false, filters_refused_ = false, can_read_ = false, ended_ = false;
   bool wanted_ = false;
   Instant absent_at_ = never;  // disconnected, or connected again and not able yet: for how long it is borne
 };

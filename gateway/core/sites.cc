@@ -8,9 +8,9 @@
 namespace edgelog::gateway {
 namespace {
 
-constexpr std::size_t sites_max = 200'000;  // further ones go unanswered, and listen to the broadcast
-constexpr std::size_t site_streams_max = 384;
-// A poll answers all who asked before it, and a broadcast reaches all who listen: the more there are, the rarer both.
+constexpr std::size_t sites_max = 200'000;  // further ones go unanswered
+constexpr std::size_t site_streams_max = 384, named_topics_max = 10'000;
+// A poll answers all who asked before it, so polls become rarer as the fleet grows.
 constexpr Duration pause_per_site = milliseconds(1), poll_pause_min = milliseconds(50), poll_pause_max = seconds(1);
 // An agent waits 12 s for a sign of life during an upload, and the poll takes some of that.
 constexpr Duration relist_period = seconds(9);
@@ -34,7 +34,6 @@ void add_deletion(std::vector<uplink::Erasure>& to, const std::map<std::string, 
 Sites::Site* Sites::find_or_add(const std::string& agent) {
   if (const auto found = sites_.find(agent); found != sites_.end()) return &found->second;
   if (sites_.size() >= sites_max || !uplink::valid_agent_id(agent)) return nullptr;
-  listeners_.erase(agent);
   Site& site = sites_[agent];
   site.shard = uplink::shard_of(agent);
   return &site;
@@ -53,7 +52,6 @@ void Sites::call(Instant now, const std::string& agent, Site& site) {
 }
 
 void Sites::session_started(Instant now) {
-  broadcast_.session_started(now);
   for (auto& [agent, site] : sites_) call(now, agent, site);
 }
 
@@ -65,19 +63,13 @@ void Sites::own(Instant now, const Shards& shards) {
   }
 }
 
-void Sites::online(Instant now, const std::string& agent, bool asks) {
-  if (!asks) {
-    offline(agent);
-    if (listeners_.size() < sites_max && uplink::valid_agent_id(agent)) listeners_.insert(agent);
-    return broadcast_.wanted(pause_for(listeners_.size()));
-  }
+void Sites::online(Instant now, const std::string& agent) {
   // An agent asks before it says that it is online. So an unknown one connected before this gateway did.
   if (sites_.contains(agent)) return;
   if (Site* const site = find_or_add(agent)) call(now, agent, *site);
 }
 
 void Sites::offline(const std::string& agent) {
-  listeners_.erase(agent);
   const auto found = sites_.find(agent);
   if (found == sites_.end()) return;
   set_call(agent, found->second, never);
@@ -88,7 +80,8 @@ void Sites::offline(const std::string& agent) {
 void Sites::heartbeat(const std::string& agent, const uplink::Heartbeat& heartbeat,
                       const std::optional<uplink::Question>& question) {
   const std::size_t count = std::min(heartbeat.streams.size(), site_streams_max);
-  for (std::size_t i = 0; i < count; ++i) broadcast_.named(heartbeat.streams[i].topic);
+  for (std::size_t i = 0; i < count && named_.size() < named_topics_max; ++i)
+    if (uplink::valid_topic(heartbeat.streams[i].topic)) named_.insert(heartbeat.streams[i].topic);
   if (!question || question->partitions.size() != heartbeat.streams.size()) return;
   Site* const site = find_or_add(agent);
   if (site == nullptr) return;
@@ -107,9 +100,7 @@ void Sites::heartbeat(const std::string& agent, const uplink::Heartbeat& heartbe
 Instant Sites::poll_due() const {
   const Instant earliest = poll_began_at_ + std::clamp(pause_for(sites_.size()), poll_pause_min, poll_pause_max);
   const Instant for_sites = !asked_.empty() ? earliest : relists_.empty() ? never : relists_.front().first;
-  // A poll that brought no broadcast has failed, or was begun just before one became due.
-  const Instant for_broadcast = std::max(broadcast_.due(), poll_began_at_ + poll_pause_max);
-  return std::max(earliest, std::min(for_sites, for_broadcast));
+  return std::max(earliest, for_sites);
 }
 
 void Sites::poll_began(Instant now) {
@@ -124,7 +115,7 @@ void Sites::poll_began(Instant now) {
   for (const auto& [agent, number] : std::exchange(asked_, {})) in_poll_[agent] = number;
 }
 
-std::optional<uplink::TopicList> Sites::polled(Instant now, WallMillis wall, const uplink::TopicList& list) {
+void Sites::polled(Instant now, WallMillis wall, const uplink::TopicList& list) {
   for (const auto& [agent, number] : std::exchange(in_poll_, {})) to_answer_[agent] = number;
   LogChanges changes = log_.polled(list);
   if (clock_jumped(now, wall)) {
@@ -133,7 +124,6 @@ std::optional<uplink::TopicList> Sites::polled(Instant now, WallMillis wall, con
     for (auto& [agent, site] : sites_) call(now, agent, site);
   }
   if (changes.any()) call_concerned(now, changes);
-  return broadcast_.polled(now, list, changes);
 }
 
 // Sites measure ages by the time that they were told last (rule 8), so they must hear of a correction.

@@ -12,7 +12,6 @@
 
 #include "common/base/metrics.h"
 #include "gateway/core/assemblies.h"
-#include "gateway/core/broadcast.h"
 #include "gateway/core/log_view.h"
 #include "gateway/core/sharding.h"
 
@@ -24,23 +23,21 @@ struct SitesMetrics {
 
 class Sites {
  public:
-  explicit Sites(Broadcast::Configured configured) : broadcast_(std::move(configured)) {}
-
   // A new MQTT session: calls and heartbeats may have been lost.
   void session_started(Instant now);
   void own(Instant now, const Shards& shards);
-  // What the site's state topic says. `asks`: it carries a pulse, so the agent is of 0.4 or later.
-  void online(Instant now, const std::string& agent, bool asks);
+  // What the site's state topic says.
+  void online(Instant now, const std::string& agent);
   void offline(const std::string& agent);
   void heartbeat(const std::string& agent, const uplink::Heartbeat& heartbeat,
                  const std::optional<uplink::Question>& question);
   void answered(const uplink::BatchAnswer& answer) { log_.answered(answer); }
 
-  // When the log should be polled next.
+  // When sites need the next poll of the log.
   Instant poll_due() const;
   void poll_began(Instant now);
-  // Returns the list to broadcast, if one is due. `wall` is the gateway's clock.
-  std::optional<uplink::TopicList> polled(Instant now, WallMillis wall, const uplink::TopicList& list);
+  // `wall` is the gateway's clock.
+  void polled(Instant now, WallMillis wall, const uplink::TopicList& list);
 
   // Publishes to the agent's topic for answers. False: there is no room now.
   using Publish = std::function<bool(const std::string& agent, Bytes payload)>;
@@ -55,7 +52,8 @@ class Sites {
   bool send(Instant now, Stamp stamp, const Publish& publish);
   Instant send_due() const;
 
-  bool is_named(const std::string& topic) const { return broadcast_.is_named(topic); }
+  // Whether a heartbeat has named the topic.
+  bool is_named(const std::string& topic) const { return named_.contains(topic); }
   const SitesMetrics& metrics() const { return metrics_; }
 
  private:
@@ -83,11 +81,10 @@ class Sites {
   bool send_calls(Instant now, const Publish& publish);
 
   LogView log_;
-  Broadcast broadcast_;
   SitesMetrics metrics_;
   Shards owned_;
-  std::map<std::string, Site> sites_;      // online, and asking
-  std::set<std::string> listeners_;        // online, and of a release up to 0.3
+  std::map<std::string, Site> sites_;  // online
+  std::set<std::string> named_;
   Questions asked_, in_poll_, to_answer_;  // before, during and after their poll
   std::set<std::pair<Instant, std::string>> calls_;
   std::deque<std::pair<Instant, std::string>> relists_;  // void unless the site's relist_at agrees

@@ -78,12 +78,11 @@ void Stamps::heard(Instant now, const std::string& agent, const std::optional<up
   review(now, agent, *site);
 }
 
-void Stamps::offline(Instant now, const std::string& agent, bool said_goodbye) {
+void Stamps::offline(Instant now, const std::string& agent) {
   const auto found = sites_.find(agent);
   if (found == sites_.end()) return;
   found->second.online = false;
   found->second.stamp.reset();
-  found->second.sender.said_goodbye |= said_goodbye;  // The will follows if the link breaks just then.
   review(now, agent, found->second);
 }
 

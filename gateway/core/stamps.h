@@ -29,7 +29,6 @@ struct LoggedOrder {
 // Who sent a site's last heartbeat.
 struct Sender {
   std::string run = {}, box = {};  // as in its Stamp
-  bool said_goodbye = false;
 };
 
 class Stamps {
@@ -37,7 +36,7 @@ class Stamps {
   void own(Instant now, const Shards& shards);
   // A heartbeat or a report of an agent of 0.4 or later.
   void heard(Instant now, const std::string& agent, const std::optional<uplink::Stamp>& stamp);
-  void offline(Instant now, const std::string& agent, bool said_goodbye);
+  void offline(Instant now, const std::string& agent);
   Sender sender(const std::string& agent) const;
   bool serves(const std::string& agent) const;  // it is online, and of an owned shard
 

@@ -121,10 +121,6 @@ class Box(Case):
             sender.sendall(''.join(json.dumps(event) + '\n' for event in events).encode())
         return now_ms()
 
-    def stop_in_order(self):
-        self.site.agent.stop()
-        until(lambda: any(b'"drained":true' in value for _, value, _ in self.site.read('edgelog.sites')), 'the stop is noted')
-
     def run_new_box_briefly(self, end):
         site = self.site
         until(lambda: not site.is_online(), 'the old box is offline')
@@ -141,7 +137,7 @@ class Box(Case):
 
     def test_a_new_box_that_dies_empty_before_it_reports_makes_no_gap(self):
         site = self.begin('subscriber')
-        self.stop_in_order()  # at once after its report
+        site.agent.stop()  # at once after its report
         self.run_new_box_briefly(Agent.kill)
         shutil.rmtree(site.data)
         site.start_agent()

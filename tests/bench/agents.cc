@@ -11,18 +11,18 @@
 
 #include <algorithm>
 #include <cerrno>
-#include <charconv>
 #include <cstdio>
 #include <cstdlib>
 #include <map>
 #include <string>
 #include <string_view>
+#include <utility>
 
 #include "common/base/prng.h"
 #include "common/io/loop.h"
 #include "common/mqtt/packets.h"
 #include "common/uplink/names.h"
-#include "common/uplink/spread.h"
+#include "common/uplink/site_list.h"
 #include "tests/bench/fleet.h"
 
 namespace edgelog::bench {
@@ -31,6 +31,7 @@ namespace {
 constexpr std::size_t unacknowledged_max = 1000, queued_max = 50'000;  // as deploy/mosquitto.py sets them
 constexpr std::size_t packet_bytes_max = 1 << 20;
 const Bytes online = as_bytes("online");
+const Buffer no_properties;
 
 // The gateway's connection, and the little of an MQTT server that it needs.
 class Server {
@@ -91,12 +92,15 @@ class Server {
       queue_.push_back({topic, partition, Buffer(batch.begin(), batch.end())});
   }
   void send(const std::string& topic, std::int32_t partition, Bytes payload) {
+    send_with(topic, partition >= 0 ? partition_property(partition) : no_properties, payload);
+  }
+  void send_with(const std::string& topic, const Buffer& properties, Bytes payload) {
     ++unacknowledged_;
     mqtt::Publish packet;
     packet.qos = mqtt::Qos::at_least_once;
     packet.topic = topic;
     packet.id = static_cast<std::uint16_t>(last_id_++ % 65'535 + 1);
-    if (partition >= 0) packet.properties.others = partition_property(partition);
+    packet.properties.others = properties;
     packet.payload = payload;
     mqtt::encode(packet, mqtt::Version::v5, out_);
   }
@@ -178,36 +182,42 @@ class Server {
     taken.id = packet.id;
     if (packet.qos != mqtt::Qos::at_most_once) answer(taken);
     constexpr std::string_view answers_to = "edgelog/1/ack/";
-    if (packet.topic.starts_with(answers_to)) {
-      uplink::Answers answers;
-      if (!uplink::decode(packet.payload, answers)) return false;
-      fleet_.answered(io::boottime_now(), std::string(packet.topic.substr(answers_to.size())), answers);
-    } else if (packet.topic == uplink::topics_topic) {
-      listed(packet);
-    } else {
-      send(std::string(packet.topic), -1, packet.payload);  // to itself: it checks whether it may read
-    }
+    if (packet.topic.starts_with(answers_to)) return told(packet.topic.substr(answers_to.size()), packet.payload);
+    if (packet.retain) return true;
+    send(std::string(packet.topic), -1, packet.payload);  // to itself: it checks whether it may read
+    if (!std::exchange(introduced_, true)) introduce();
+    return true;
+  }
+  bool told(std::string_view agent, Bytes payload) {
+    if (uplink::Answers answers; uplink::decode(payload, answers))
+      fleet_.answered(io::boottime_now(), std::string(agent), answers);
+    else if (uplink::SiteList list; uplink::decode(payload, list))
+      listed(list);
+    else
+      return uplink::is_call(payload);
     return true;
   }
   // The agents were there before the outage: the gateway knows them, and says how they shall spread their return.
-  void listed(const mqtt::Publish& packet) {
-    uplink::TopicList list;
-    if (fleet_.began() || !uplink::decode(packet.payload, list)) return;
-    if (!introduced_) {
-      introduced_ = true;
-      for (std::size_t i = 0; i < plan_.agents; ++i)
-        queue_.push_back({uplink::state_topic(SyntheticFleet::name_of(i)), -1, Buffer(online.begin(), online.end())});
-      while (unacknowledged_ < unacknowledged_max && !queue_.empty()) send_next();
-    }
-    std::int64_t spread_ms = 0;
-    for (const auto& [name, value] : mqtt::user_properties(packet.properties, 16))
-      if (name == uplink::spread_property) std::from_chars(value.data(), value.data() + value.size(), spread_ms);
-    if (spread_ms < 3 * static_cast<std::int64_t>(plan_.agents)) return;
-    for (const uplink::TopicEntry& topic : list.topics)
-      if (topic.name == FleetPlan{}.topic && !topic.partitions.empty()) {
-        began_at_ = io::boottime_now();
-        fleet_.begin(began_at_, static_cast<std::int32_t>(topic.partitions.size()), milliseconds(spread_ms));
-      }
+  void introduce() {
+    for (std::size_t i = 0; i < plan_.agents; ++i)
+      queue_.push_back({uplink::state_topic(SyntheticFleet::name_of(i)), -1, Buffer(online.begin(), online.end())});
+    while (unacknowledged_ < unacknowledged_max && !queue_.empty()) send_next();
+    ask();
+  }
+  // One agent asks for all.
+  void ask() {
+    uplink::Heartbeat heartbeat;
+    heartbeat.streams.emplace_back().topic = plan_.topic;
+    mqtt::Properties question;
+    for (const auto& [name, value] : uplink::properties_of(uplink::Question{seconds(900), 1, {PartitionIndex{0}}}))
+      mqtt::add_user_property(question, name, value);
+    send_with(uplink::heartbeat_topic(SyntheticFleet::name_of(0)), question.others, uplink::encode(heartbeat));
+  }
+  void listed(const uplink::SiteList& list) {
+    if (fleet_.began()) return;
+    if (list.topics.empty() || list.spread_ms < 3 * static_cast<std::int64_t>(plan_.agents)) return ask();
+    began_at_ = io::boottime_now();
+    fleet_.begin(began_at_, list.topics.front().partition_count, milliseconds(list.spread_ms));
   }
 
   const FleetPlan plan_;

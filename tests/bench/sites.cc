@@ -42,7 +42,7 @@ struct Tally {
   std::size_t listed = 0;  // sites that are connected and know the topic
   std::size_t behind = 0;  // sites with unanswered events from before they came back
   std::uint64_t made = 0, answered = 0, sent_again = 0, refused = 0, disconnects = 0;
-  std::uint64_t heartbeats = 0, broadcasts = 0;
+  std::uint64_t heartbeats = 0;
   std::uint64_t failures = 0;  // of connections and of attempts
   Instant first_disconnect = never;
   std::vector<std::int64_t> latencies_us;  // of each event, since it was due
@@ -71,10 +71,6 @@ class Site {
   // Once a second.
   void tend(Instant now) {
     if (!client_.connected()) return;
-    if (pulse_.begins_to_listen(now)) {
-      client_.subscribe(std::string(uplink::topics_topic), mqtt::Qos::at_most_once);
-      say_online();
-    }
     if (pulse_.due(now, vitals(now))) send_heartbeat(now);
   }
 
@@ -151,14 +147,8 @@ class Site {
   }
 
   void heard(const io::MqttMessage& message) {
-    if (uplink::TopicList list; message.topic == uplink::topics_topic) {
-      ++tally_.broadcasts;
-      spread_ = uplink::spread_in(message.properties);
-      if (!message.retained && uplink::decode(message.payload, list)) listed(list);
-    } else if (uplink::SiteList own; uplink::decode(message.payload, own)) {
-      const bool listened = pulse_.listens();
+    if (uplink::SiteList own; uplink::decode(message.payload, own)) {
       if (!pulse_.answered(own)) return;
-      if (listened) client_.unsubscribe(std::string(uplink::topics_topic));
       spread_ = uplink::bounded_spread(own.spread_ms);
       listed(uplink::as_topic_list(own));
     } else if (uplink::is_call(message.payload)) {
@@ -338,9 +328,9 @@ class Sites {
   }
 
   void report(const std::string& figures) {
-    fmt::print("{{{}, \"sent_again\": {}, \"refused\": {}, \"heartbeats\": {}, \"broadcasts_heard\": {}}}\n", figures,
+    fmt::print("{{{}, \"sent_again\": {}, \"refused\": {}, \"heartbeats\": {}}}\n", figures,
                std::exchange(tally_.sent_again, 0), std::exchange(tally_.refused, 0),
-               std::exchange(tally_.heartbeats, 0), std::exchange(tally_.broadcasts, 0));
+               std::exchange(tally_.heartbeats, 0));
     std::fflush(stdout);
   }
 

@@ -241,8 +241,8 @@ class Messages(unittest.TestCase):
     def test_a_clock_that_is_days_ahead(self):
         agent = self.agent(self.port, '--uplink-password-file', self.dir / 'a1.password')
         agent.says('uplink connected')
-        (self.own / 'topics').write_bytes(struct.pack('>bqqi', 1, int((time.time() - 3.5 * 86400) * 1000), 86_400_000, 0))
-        # Like a gateway of 0.3, repeat the list: the agent listens for it once its heartbeat has gone unanswered.
+        (self.own / 'topics').write_bytes(struct.pack('>biqqii', 2, 1, int((time.time() - 3.5 * 86400) * 1000), 86_400_000, 0, 0))
+        # That is a list without topics, in answer to the first heartbeat.
         gateway = subprocess.Popen(
             [
                 'mosquitto_pub',
@@ -257,7 +257,7 @@ class Messages(unittest.TestCase):
                 '-P',
                 (self.dir / 'gateway.password').read_text().strip(),
                 '-t',
-                'edgelog/1/topics',
+                'edgelog/1/ack/a1',
                 '-f',
                 self.own / 'topics',
                 '--repeat',

@@ -560,15 +560,18 @@ class Uplink(Case):
         with socket.create_connection(('127.0.0.1', server.gateway_port)) as link:
             link.sendall(packet(0x10, 'fleet', 'gateway', password, head=b'\0\4MQTT\4\xc2\1\0'))
             link.sendall(b''.join(packet(0x30, f'edgelog/1/state/s{n}', tail=b'online') for n in range(sites)))
-            spread = self.as_gateway(server, 'mosquitto_sub', '-V', 'mqttv5', '-t', 'edgelog/1/topics', '-C', '1', '-F', '%P')
-            wait_until(lambda: int(subprocess.check_output(spread).partition(b':')[2]) >= 3 * sites, 'the list says so', TIMEOUT)
+            wait_until(
+                lambda: metrics(server.gateway_admin)['edgelog_gateway_agents'] >= sites, 'the gateway knows them', TIMEOUT
+            )
 
     def test_small_batches_go_without_a_puback_and_a_silent_gateway_is_still_named(self):
         server = self.first_server(gateway=True)
         site = self.site(server, 'a')
-        listen = self.as_gateway(server, 'mosquitto_sub', '-t', 'edgelog/1/up/+/a/doors', '-t', 'edgelog/1/topics', '-F', '%q %t')
+        listen = self.as_gateway(
+            server, 'mosquitto_sub', '-t', 'edgelog/1/up/+/a/doors', '-t', 'edgelog/1/gateways', '-F', '%q %t'
+        )
         with subprocess.Popen(['stdbuf', '-oL', *listen, '-W', str(TIMEOUT)], stdout=subprocess.PIPE, text=True) as listener:
-            listener.stdout.readline()  # the retained list
+            listener.stdout.readline()  # the gateway's token, so it has subscribed
             for _ in range(5):
                 site.send()
             self.assertIn('0', (line[0] for line in listener.stdout if line.endswith('/doors\n')))

@@ -4,6 +4,8 @@
 #include <array>
 #include <chrono>
 
+#include "common/uplink/site_list.h"
+
 namespace edgelog::test {
 
 Probe::Probe(std::uint16_t port, std::string agent) : agent_(std::move(agent)) {
@@ -24,7 +26,6 @@ Probe::Probe(std::uint16_t port, std::string agent) : agent_(std::move(agent)) {
   handlers.message = [this](io::MqttMessage message) { received(std::move(message)); };
   client_ = std::make_unique<io::MqttClient>(loop_, options, std::move(handlers));
   client_->subscribe(uplink::ack_topic(agent_));
-  client_->subscribe(std::string(uplink::topics_topic));
   client_->start();
   thread_ = std::thread([this] { loop_.run(); });
   wait(10, [this] { return connected_; });
@@ -44,10 +45,10 @@ bool Probe::wait(int seconds, F&& until) {
 
 void Probe::received(io::MqttMessage message) {
   const std::lock_guard lock(mutex_);
-  uplink::TopicList list;
+  uplink::SiteList list;
   uplink::Answers answers;
-  if (message.topic == uplink::topics_topic) {
-    if (uplink::decode(message.payload, list)) topics_ = std::move(list);
+  if (uplink::decode(message.payload, list)) {
+    topics_ = uplink::as_topic_list(list);
   } else if (uplink::decode(message.payload, answers)) {
     batches_.insert(batches_.end(), answers.batches.begin(), answers.batches.end());
     looks_.insert(looks_.end(), answers.looks.begin(), answers.looks.end());
@@ -56,15 +57,19 @@ void Probe::received(io::MqttMessage message) {
 }
 
 std::optional<uplink::TopicList> Probe::await_topics(const std::vector<std::string>& names, int seconds) {
+  uplink::Heartbeat heartbeat;
+  for (const std::string& name : names) heartbeat.streams.emplace_back().topic = name;
+  const uplink::Question question{edgelog::seconds(900), 1, std::vector(names.size(), PartitionIndex{0})};
   std::optional<uplink::TopicList> out;
-  wait(seconds, [&] {
-    if (!topics_) return false;
-    for (const std::string& name : names)
-      if (std::none_of(topics_->topics.begin(), topics_->topics.end(), [&](const auto& t) { return t.name == name; }))
-        return false;
-    out = topics_;
-    return true;
-  });
+  for (int second = 0; second < seconds && !out; ++second) {
+    loop_.post([this, payload = uplink::encode(heartbeat), properties = uplink::properties_of(question)] {
+      (void)client_->publish(uplink::heartbeat_topic(agent_), payload, false, properties);
+    });
+    wait(1, [&] {
+      if (topics_ && topics_->topics.size() == names.size()) out = topics_;
+      return out.has_value();
+    });
+  }
   return out;
 }
 

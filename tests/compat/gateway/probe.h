@@ -24,7 +24,7 @@ class Probe {
   ~Probe();
 
   const std::string& agent() const { return agent_; }
-  // The newest list that names all of these topics.
+  // Asks for these topics until a list has them all.
   std::optional<uplink::TopicList> await_topics(const std::vector<std::string>& names, int seconds = 30);
   void send(const std::string& topic, Buffer batch, std::optional<std::string> partition = "0");
   void look(const std::string& topic, const uplink::LookRequest& request);

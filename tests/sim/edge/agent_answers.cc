@@ -9,7 +9,7 @@ namespace edgelog::sim::edge {
 void AgentNode::hear_answers(const uplink::Answers& answers) {
   const std::vector<agent::StreamStatus> before = core().status();
   const auto life = life_;
-  hear(uplink::ack_topic(name_), uplink::encode(answers), false);
+  hear(uplink::encode(answers));
   if (!driver_ || life != life_) return;
   for (const uplink::LookAnswer& look : answers.looks) checked_topics_.erase(look.topic);
   for (const agent::StreamStatus& now : core().status()) {

@@ -10,7 +10,7 @@ using namespace agent;
 namespace {
 
 constexpr std::size_t streams = 3;  // climate, doors, gaps
-constexpr Duration tend_period = seconds(1), heartbeat_period = seconds(10);
+constexpr Duration tend_period = seconds(1);
 int branches = 0;  // across agents of one seed: reset by the first agent
 
 Config make_config(const Plan& plan, int index) {
@@ -66,8 +66,6 @@ void AgentNode::start() {
   ++life_;
   armed_ = never;
   opened_ = base_.now;
-  listens_ = released();
-  if (released()) base_.injected(Fault::released_agent);
   dropped_ = dropped_durable_ = 0;
   checker_.started(index_);
   Persisted rows = store_.read();
@@ -113,8 +111,6 @@ void AgentNode::tick() {
   tend_driver();
   if (!driver_) return;
   if (plan_.small_age) checker_.judge_ages(index_, store_, opened_);
-  if (released() && (base_.now - opened_).value() % heartbeat_period.value() == 0)
-    drive([](Driver& driver) { driver.publish_heartbeat(); });
   base_.after(tend_period, [this, life = life_] {
     if (life == life_ && driver_) tick();
   });
@@ -227,28 +223,18 @@ void AgentNode::connect() {
       hear_answers(answers);
     });
   };
-  link.topics = [this](const uplink::TopicList& list, bool retained) {
-    link_.down(uplink::encode(list).size(), [this, list, retained] {
-      if (!driver_) return;
-      if (!retained) checker_.told_time(index_, list.gateway_time);
-      checker_.heard_broadcast(index_);
-      if (released() && !retained && driver_->link().estimate().bytes_per_second == 0) link_checker_.sends_unmeasured();
-      hear(std::string(uplink::topics_topic), uplink::encode(list), retained);
-    });
-  };
   link.told = [this](const Buffer& payload) { link_.down(payload.size(), [this, payload] { hear_own(payload); }); };
-  link.listens = listens_;
   cloud_.connect(name_, std::move(link));
   drive([](Driver& driver) { driver.connected(); });
 }
 
 void AgentNode::hear_own(const Buffer& payload) {
-  if (!driver_ || released()) return;
+  if (!driver_) return;
   if (uplink::SiteList list; uplink::decode(payload, list))
     for (const uplink::SiteTopic& topic : list.topics)
       base_.check(Check::only_own_topics, topic.name != foreign_topic,
                   [&] { return fmt::format("{} is told of {}", name_, topic.name); });
-  hear(uplink::ack_topic(name_), payload, false);
+  hear(payload);
 }
 
 bool AgentNode::knows_epochs(const LogModel& log) const {
@@ -258,10 +244,10 @@ bool AgentNode::knows_epochs(const LogModel& log) const {
          });
 }
 
-void AgentNode::hear(const std::string& topic, Buffer payload, bool retained) {
+void AgentNode::hear(Buffer payload) {
   ++messages_;
   drive([&](Driver& driver) {
-    if (!driver.uplink_message(topic, payload, retained)) base_.fail(name_ + " does not understand a gateway");
+    if (!driver.uplink_message(payload)) base_.fail(name_ + " does not understand a gateway");
   });
 }
 

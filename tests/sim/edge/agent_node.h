@@ -49,9 +49,7 @@ class AgentNode final : private agent::EventLog, private agent::Uplink, private 
 
   bool quiet() const;  // nothing waits, and nothing is asked
   std::string describe() const;
-  void judge_accounts();  // what its streams count is what its log holds
-  // A released agent always listens to the broadcast, sends no properties, and ignores lists of its own and calls.
-  bool released() const { return plan_.released_agent.at(static_cast<std::size_t>(index_)); }
+  void judge_accounts();                                // what its streams count is what its log holds
   std::uint64_t messages() const { return messages_; }  // on its uplink, both ways
   // It has checked each stream under the leader epoch that its partition has.
   bool knows_epochs(const LogModel& log) const;
@@ -77,7 +75,6 @@ class AgentNode final : private agent::EventLog, private agent::Uplink, private 
                                 bool retain) override;
   Result<std::uint64_t> announce(const std::string& topic, Bytes payload, const uplink::Properties& properties,
                                  bool retain) override;
-  void listen_to_broadcast(bool wanted) override;
   // Inlet
   void durable(std::uint64_t number) override;
   void confirm(std::string_view device, std::string_view incarnation, std::int64_t through) override;
@@ -91,7 +88,7 @@ class AgentNode final : private agent::EventLog, private agent::Uplink, private 
   void wake_at(Instant deadline);
   void dial();
   void connect();
-  void hear(const std::string& topic, Buffer payload, bool retained);
+  void hear(Buffer payload);
   void hear_own(const Buffer& payload);
   void tend_driver();
   void tick();  // once a second
@@ -147,7 +144,6 @@ class AgentNode final : private agent::EventLog, private agent::Uplink, private 
   std::map<ProducerId, bool> inherited_ids_;  // from earlier openings; true: a look has shown its fence
   std::set<std::string> checked_topics_;      // their latest look found the acknowledged batch, under another epoch
   std::set<std::string> recovered_topics_;    // it has fenced there in this run
-  bool listens_ = false;                      // to the broadcast
   Instant armed_ = never;
   Duration skew_{0};
   std::uint64_t fence_count_ = 0;

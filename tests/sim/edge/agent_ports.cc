@@ -237,15 +237,8 @@ Result<std::uint64_t> AgentNode::announce(const std::string& topic, Bytes payloa
   TRY(can_publish());
   base_.say("{}: publishes to {}", name_, topic);
   const FleetMessage message{retain ? FleetMessage::Kind::online : FleetMessage::Kind::heartbeat, name_,
-                             Buffer(payload.begin(), payload.end()), released() ? uplink::Properties{} : properties};
+                             Buffer(payload.begin(), payload.end()), properties};
   return send_up(payload.size(), false, [this, message] { cloud_.publish_fleet(message); });
-}
-
-void AgentNode::listen_to_broadcast(bool wanted) {
-  if (released()) return;
-  if (wanted) base_.injected(Fault::broadcast_needed);
-  listens_ = wanted;
-  if (connected_) cloud_.listen(name_, wanted);
 }
 
 std::optional<UpMessage> AgentNode::message_of(const uplink::UpAddress& address, Bytes payload,

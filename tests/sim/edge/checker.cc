@@ -93,7 +93,6 @@ void Checker::applied(int agent, int branch, const Store& store, const Store::Ap
   for (const ProducerId id : result.left)
     base_.check(Check::renumbered_behind_fence, fenced_.contains(id),
                 [&] { return fmt::format("{:08x} is given up and was never fenced", short_id(id)); });
-  note_marks(agent, store);
   may_be_fenced_.insert(result.renumbered.begin(), result.renumbered.end());
   for (const auto& grown : result.grown) {
     events_[grown.key].fact = grown.fact;
@@ -273,7 +272,6 @@ void Checker::started(int agent) {
   forget_shown(agent);
   full_.erase(agent);
   told_.erase(agent);
-  heard_broadcast_.erase(agent);
   std::erase_if(fencing_, [&](const auto& entry) { return entry.first.first == agent; });
 }
 

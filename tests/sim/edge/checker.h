@@ -39,11 +39,7 @@ class Checker {
   void looking(int agent, const std::string& topic);
   void started(int agent);
   void forgot_id() { ++ids_forgotten_; }  // of an agent's stream: its log knows the last 64
-  void connected(int agent) {
-    known_[agent].clear();
-    ++connections_[agent];
-  }
-  void heard_broadcast(int agent) { heard_broadcast_.insert(agent); }
+  void connected(int agent) { known_[agent].clear(); }
   void flowing(int agent, const std::string& topic);  // The stream neither checks nor recovers.
   void answered(int agent, const uplink::Answers& answers);
   void confirmed(int agent, const Store& store, const agent::ConfirmDevice& effect, int device);
@@ -151,11 +147,9 @@ class Checker {
   bool is_hidden_loss(const Copy& lost) const;
   bool is_hidden_by_wrap(const Fact& missing) const;
   bool has_cause_to_fence(int agent, const agent::StreamRow& row, ProducerId id) const;
-  bool must_split(int agent, const agent::StreamRow& row) const;
   void note_outdated_refusal(const uplink::BatchAnswer& answer);
   void note_lasting_denial(const uplink::BatchAnswer& answer);
   void note_forgotten_id(int agent, const uplink::LookAnswer& look);
-  void note_marks(int agent, const Store& store);
   bool forgotten_since(const Fact& fact, std::uint64_t of_device);
   void judge_repeat(const Event& event, const EventKey& key, const Copy& copy);
   void judge_order(const std::string& topic, std::int32_t partition, Offset offset, const Record& record,
@@ -211,10 +205,6 @@ class Checker {
   std::set<std::tuple<std::string, std::int32_t, LeaderEpoch>> deposed_;
   std::set<std::pair<int, std::string>> misled_;  // streams that have yet to settle a deposed leader's report of a loss
   std::set<ProducerId> may_be_fenced_;            // known to a stream at a fence, or from its renumbering
-  std::set<int> heard_broadcast_;                 // agents, in their present run
-  std::map<int, int> connections_;                // how many each agent has had
-  std::map<std::pair<ProducerId, std::int64_t>, int>
-      marked_on_;  // by batch: that count when it was marked as published
   struct Awaited {
     Sequence first{0};       // It follows the last batch whose success has reached the agent.
     int refusals = 0;        // as out of order, which have reached the agent since

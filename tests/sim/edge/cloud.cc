@@ -24,11 +24,7 @@ void Cloud::subscribe(std::size_t gateway, std::uint32_t shard, bool on) {
   if (on) shards.push_back(shard);
 }
 
-void Cloud::connect(const std::string& agent, AgentLink link) {
-  const bool listens = link.listens;
-  agents_[agent] = std::move(link);
-  listen(agent, listens);
-}
+void Cloud::connect(const std::string& agent, AgentLink link) { agents_[agent] = std::move(link); }
 
 void Cloud::disconnect(const std::string& agent) {
   if (agents_.erase(agent) > 0) publish_fleet({FleetMessage::Kind::offline, agent});
@@ -59,14 +55,6 @@ void Cloud::tell(const std::string& agent, Bytes payload) {
     const auto now_linked = agents_.find(agent);
     if (now_linked != agents_.end() && now_linked->second.session == session) now_linked->second.told(bytes);
   });
-}
-
-void Cloud::listen(const std::string& agent, bool on) {
-  agents_.at(agent).listens = on;
-  if (!on || !retained_) return;
-  const bool old = !healed && plan_.old_list > 0 && base_.forger.chance(plan_.old_list, 100);
-  if (old) base_.injected(Fault::old_list);
-  deliver_topics(agent, old ? *saved_ : *retained_, true);
 }
 
 std::optional<Instant> Cloud::arrival(Instant& last) {
@@ -119,22 +107,6 @@ void Cloud::answer(const std::string& agent, uplink::Answers answers) {
       if (now_linked != agents_.end() && now_linked->second.session == session) now_linked->second.answers(answers);
     });
   }
-}
-
-void Cloud::publish_topics(const uplink::TopicList& list) {
-  retained_ = carried(list);
-  if (!saved_) saved_ = retained_;
-  for (const auto& [agent, link] : agents_)
-    if (link.listens) deliver_topics(agent, *retained_, false);
-}
-
-void Cloud::deliver_topics(const std::string& agent, const uplink::TopicList& list, bool retained) {
-  const auto at = arrival(last_down_[agent]);
-  if (!at) return;
-  base_.at(*at, [this, agent, list, retained, session = agents_.at(agent).session] {
-    const auto link = agents_.find(agent);
-    if (link != agents_.end() && link->second.session == session) link->second.topics(list, retained);
-  });
 }
 
 }  // namespace edgelog::sim::edge

@@ -51,20 +51,16 @@ class Cloud {
   // Agents: how each receives what the gateways say.
   struct AgentLink {
     std::function<void(const uplink::Answers&)> answers;
-    std::function<void(const uplink::TopicList&, bool retained)> topics;
     std::function<void(const Buffer&)> told;  // its own list, or a call
-    bool listens = false;                     // to the broadcast
     std::uint64_t session = 0;                // 0: not connected
   };
   void connect(const std::string& agent, AgentLink link);
   void disconnect(const std::string& agent);
-  void listen(const std::string& agent, bool on);
 
   void publish_up(UpMessage message);
   void publish_fleet(const FleetMessage& message);
   void tell(const std::string& agent, Bytes payload);
   void answer(const std::string& agent, uplink::Answers answers);
-  void publish_topics(const uplink::TopicList& list);
 
  private:
   struct Gateway {
@@ -76,7 +72,6 @@ class Cloud {
   };
   // When a message arrives that is sent now; nothing: it is lost. Mostly in order.
   std::optional<Instant> arrival(Instant& last);
-  void deliver_topics(const std::string& agent, const uplink::TopicList& list, bool retained);
 
   Base& base_;
   const Plan& plan_;
@@ -84,8 +79,6 @@ class Cloud {
   std::map<std::string, AgentLink> agents_;
   std::map<std::string, Instant> last_up_, last_down_;
   std::map<std::string, FleetMessage> states_;  // retained
-  std::optional<uplink::TopicList> retained_;
-  std::optional<uplink::TopicList> saved_;  // what the server wrote to its disk: the first one
 };
 
 }  // namespace edgelog::sim::edge

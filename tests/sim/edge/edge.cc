@@ -74,10 +74,9 @@ class World {
               to_millis(plan_.rules.retention) / 1000, plan_.small_bound, plan_.small_age);
     if (plan_.flash) base_.say("the agents' data lies on flash");
     if (const LinkPlan& link = plan_.link; link.is_thin())
-      base_.say(
-          "link: {} B/s, round trip {} ms, reset after {} ms, {} events wait, picture of {} bytes, pieces {}, calm {}",
-          link.bytes_per_second, to_millis(link.round_trip), to_millis(link.life), link.backlog_events,
-          link.picture_bytes, plan_.has_pieces(), link.is_only_fault);
+      base_.say("link: {} B/s, round trip {} ms, reset after {} ms, {} events wait, picture of {} bytes, calm {}",
+                link.bytes_per_second, to_millis(link.round_trip), to_millis(link.life), link.backlog_events,
+                link.picture_bytes, link.is_only_fault);
   }
 
   // Runs `what` again and again, at random times with this mean, while faults are injected.
@@ -304,7 +303,7 @@ class World {
     log_.create(foreign_topic, 2);
     pass(idle_time);
     for (std::size_t i = 0; i < agents_.size(); ++i)
-      base_.check(Check::idle_is_silent, agents_[i]->released() || agents_[i]->messages() == before[i], [&] {
+      base_.check(Check::idle_is_silent, agents_[i]->messages() == before[i], [&] {
         return fmt::format("{}: {} messages", agents_[i]->name(), agents_[i]->messages() - before[i]);
       });
     cloud_.deaf_until = base_.now + seconds(base_.random.between(0, 25));

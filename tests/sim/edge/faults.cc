@@ -22,18 +22,14 @@ void make_ordinary(Plan& plan, Prng& random) {
   plan.rules.memory = seconds(86'400);
 }
 
-// One site, and no fault but its link. Everything is of one version: today's, or a released one.
-void keep_only_the_link(Plan& plan, Prng& random) {
+// One site, and no fault but its link.
+void keep_only_the_link(Plan& plan) {
   Plan calm;
   calm.rules.kafka = plan.rules.kafka;
   calm.rules.memory = seconds(86'400);
   calm.round_linger = plan.round_linger;
   calm.deletion_linger = plan.deletion_linger;
   calm.ordinary = calm.link.is_only_fault = true;
-  const std::uint64_t versions = random.below(10);
-  calm.released_agent.fill(versions == 0);
-  calm.released_gateway.fill(versions == 1);
-  calm.gateway_without_pieces.fill(versions == 2 || versions == 3);
   plan = calm;
 }
 
@@ -45,30 +41,22 @@ void draw_link(Plan& plan, Prng& random) {
   link.round_trip = is_2g ? seconds(2) : milliseconds(random.between(200, 625) << random.below(5));
   link.buffer_bytes = random.between(0, link.bytes_per_second);
   link.tls = random.chance(1, 2);
-  // Heartbeat and list come first. A list that is broadcast may take 10 s, and the agent 5 s to turn to it.
-  const bool broadcast =
-      plan.released_agent[0] || plan.released_agent[1] || plan.released_gateway[0] || plan.released_gateway[1];
-  const Duration lost{link.handshake().value() + link.round_trip.value() * 3 / 2 + link.time_for(1200).value() +
-                      (broadcast ? seconds(15).value() + link.round_trip.value() : 0)};
+  // Heartbeat and list come first.
+  const Duration lost{link.handshake().value() + link.round_trip.value() * 3 / 2 + link.time_for(1200).value()};
   if (random.chance(1, 2)) {
-    // Without pieces, only a batch whose answer arrives has made progress.
-    const Duration least{seconds(5).value() + (plan.has_pieces() ? 1 : 3) * link.round_trip.value()};
-    link.life = Duration{lost.value() + least.value() + seconds(random.between(0, 30)).value()};
-    if (is_2g && plan.has_pieces()) link.life = seconds(link.tls ? 30 : 15);
-    link.sending_time =
-        Duration{link.life.value() - lost.value() - (plan.has_pieces() ? 0 : 2 * link.round_trip.value())};
+    link.life = Duration{lost.value() + link.round_trip.value() + seconds(random.between(5, 35)).value()};
+    if (is_2g) link.life = seconds(link.tls ? 30 : 15);
+    link.sending_time = Duration{link.life.value() - lost.value()};
   }
   // Some minutes of work, but few enough events for a quick seed.
   const std::int64_t bytes = std::min<std::int64_t>(link.bytes_per_second * (link.resets() ? 30 : 120), 400'000);
   link.backlog_events = std::min<std::int64_t>(bytes / (LinkPlan::reading_bytes + 20), 600);
-  if (random.chance(1, 2) && (plan.has_pieces() || !link.resets()))
-    link.picture_bytes = static_cast<std::int32_t>(random.between(bytes / 4, bytes));
+  if (random.chance(1, 2)) link.picture_bytes = static_cast<std::int32_t>(random.between(bytes / 4, bytes));
 }
 
 // The link lasts into the phase without faults. Limits that are made for tiny batches do not go with it.
 void make_thin(Plan& plan, Prng& random) {
-  for (bool& without : plan.gateway_without_pieces) without = random.chance(1, 5);
-  if (random.chance(1, 2)) keep_only_the_link(plan, random);
+  if (random.chance(1, 2)) keep_only_the_link(plan);
   plan.small_bound = plan.small_messages = plan.small_log = plan.idles = false;
   plan.site_rate = 0;
   plan.rules.memory = seconds(86'400);
@@ -158,7 +146,6 @@ Plan draw_plan(Prng& random, Prng& forger) {
   if (forger.chance(40, 100)) plan.answers_gathered = 1 + forger.below(300);
   if (forger.chance(10, 100)) plan.short_of_space = seconds(forger.between(60, 400));
   if (forger.chance(15, 100)) plan.log_damaged = 1 + forger.below(40);
-  if (forger.chance(20, 100)) plan.old_list = 1 + forger.below(60);
   if (forger.chance(20, 100)) plan.gateway_cut = seconds(forger.between(40, 400));
   plan.small_sources = forger.chance(20, 100);
   if (forger.chance(20, 100)) plan.handed_max = static_cast<std::uint32_t>(1 + forger.below(6));
@@ -171,11 +158,7 @@ Plan draw_plan(Prng& random, Prng& forger) {
   if (forger.chance(15, 100)) plan.site_queue = 20 + forger.below(40);
   if (forger.chance(30, 100)) plan.site_window = 1 + forger.below(20);
   if (forger.chance(15, 100)) make_ordinary(plan, forger);
-  if (forger.chance(30, 100)) {
-    for (bool& released : plan.released_agent) released = forger.chance(1, 2);
-    for (bool& released : plan.released_gateway) released = forger.chance(1, 2);
-  }
-  plan.idles = forger.chance(40, 100) && !plan.released_gateway[0] && !plan.released_gateway[1];
+  plan.idles = forger.chance(40, 100);
   if (forger.chance(50, 100)) plan.deletion_linger = seconds(forger.between(1, 30));
   if (forger.chance(15, 100)) plan.site_rate = forger.between(300, 1000);
   if (forger.chance(10, 100)) plan.receive_maximum = 2 + forger.below(4);
@@ -197,8 +180,6 @@ Plan draw_refill_plan(Prng& random, Prng& forger, WallMillis start) {
   if (random.chance(1, 3)) plan.short_of_space = seconds(random.between(60, 400));
   if (random.chance(2, 3)) keep_only_restores(plan);
   if (random.chance(1, 4)) {
-    plan.released_agent = plan.released_gateway = plan.gateway_without_pieces = {};
-    plan.old_list = 0;
     plan.first_restore = seconds(100);
     plan.deletions["doors"] = start + seconds(60);
   }

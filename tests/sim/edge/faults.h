@@ -43,7 +43,6 @@ struct Plan {
   std::uint64_t crash_per_effect = 0;  // of a hundred thousand effects
   std::uint64_t commit_fails = 0;
   std::uint64_t answers_gathered = 0;  // messages of gateways that wait for more of them, of a thousand
-  std::uint64_t old_list = 0;          // of a hundred connections: the MQTT server kept one from before
   std::uint64_t log_damaged = 0;       // of a hundred crashes: after it, events are missing in the agent's log
   std::uint64_t batch_damaged = 0;     // of a hundred crashes: after it, a batch's bytes are others
   bool slow_disk = false;
@@ -62,10 +61,7 @@ struct Plan {
   int devices = 4, partitions = 1;
   std::int64_t ring = 1024;
   bool two_agents = false;
-  // Up to 0.3, agents ask no questions and gateways answer none. By index.
-  std::array<bool, 2> released_agent{}, released_gateway{};
-  std::array<bool, 2> gateway_without_pieces{};  // as 0.4
-  bool idles = false;                            // the seed ends with an idle time and an election
+  bool idles = false;     // the seed ends with an idle time and an election
   bool ordinary = false;  // processes restart and leaders change, but nothing is restored, dropped, refused or old
   Duration round_linger = milliseconds(2);
   Duration deletion_linger{0};
@@ -80,11 +76,6 @@ struct Plan {
   bool only_restores = false;                   // The log refuses and expires nothing, and no site has a second life.
   std::map<std::string, WallMillis> deletions;  // that gateways tell of, all before `first_restore`
   Duration first_restore{0};
-
-  bool takes_pieces(std::size_t gateway) const {
-    return !released_gateway.at(gateway) && !gateway_without_pieces.at(gateway);
-  }
-  bool has_pieces() const { return !released_agent[0] && takes_pieces(0) && takes_pieces(1); }
 };
 Plan draw_plan(Prng& random, Prng& forger);
 // The sites keep copies, and the log is restored often and far back.

@@ -14,17 +14,7 @@ void Checker::another_leader(const std::string& topic, std::int32_t partition, L
 // The agent may believe that report only if it came under a later epoch than the stored one.
 bool Checker::has_cause_to_fence(int agent, const agent::StreamRow& row, ProducerId id) const {
   if (row.went_back && row.leader_epoch <= row.intact_epoch) return false;
-  return misled_.contains({agent, row.topic}) || may_be_fenced_.contains(id) || must_split(agent, row);
-}
-
-// Rule 7: a published batch has outlasted three connections, and the site has reason to doubt that it can go in pieces.
-bool Checker::must_split(int agent, const agent::StreamRow& row) const {
-  const bool doubts_pieces = !plan_.has_pieces() || heard_broadcast_.contains(agent);
-  if (!plan_.link.resets() || plan_.link.is_only_fault || !doubts_pieces) return false;
-  const auto batches = stores_.at(agent)->published(row.id);
-  if (batches.empty() || batches.front().row.count() == 1) return false;
-  const auto marked = marked_on_.find({batches.front().row.producer, batches.front().row.sequence});
-  return marked != marked_on_.end() && connections_.at(agent) - marked->second >= 3;
+  return misled_.contains({agent, row.topic}) || may_be_fenced_.contains(id);
 }
 
 // Rule 6: an answer does not name the copy that it is for. So two late refusals of a batch that had overtaken an older
@@ -60,14 +50,6 @@ void Checker::note_forgotten_id(int agent, const uplink::LookAnswer& look) {
     may_be_fenced_.insert(sighting.producer_id);
     may_be_fenced_.insert(known.begin(), known.end());
   }
-}
-
-void Checker::note_marks(int agent, const Store& store) {
-  if (!plan_.ordinary || !plan_.link.resets()) return;
-  for (const char* topic : {"climate", "doors", "edgelog.gaps"})
-    if (const agent::StreamRow* const row = store.stream(topic))
-      for (const Store::StoredBatch& batch : store.published(row->id))
-        marked_on_.try_emplace({batch.row.producer, batch.row.sequence}, connections_[agent]);
 }
 
 // After a crash, the agent's own fence looks like that of another life, which puts all ids of the stream in doubt.

@@ -23,19 +23,15 @@ void GatewayNode::start() {
   awake_at_ = base_.now;
   armed_ = never;
   attendance_.emplace();
-  attends_ = true;  // the first list is taken at once
+  attends_ = true;  // the first token is taken at once
   connected_ = true;
   refused_ = false;
   subscribed_.clear();
   attendance_->connected();
   attendance_->can_read(true);
   sites_armed_ = never;
-  if (plan_.takes_pieces(index_)) assemblies_.emplace(gateway::AssemblyLimits{});
-  if (plan_.released_gateway.at(index_))
-    base_.injected(Fault::released_gateway);
-  else
-    sites_.emplace(
-        [](const std::string& topic) { return topic == uplink::gaps_topic || topic == uplink::dead_letter_topic; });
+  assemblies_.emplace(gateway::AssemblyLimits{});
+  sites_.emplace();
   begin_session();
   tell_topics(hidden);
 }
@@ -74,7 +70,7 @@ void GatewayNode::assign(std::vector<std::uint32_t> shards) {
   when_awake(life_, [this] {
     gateway::Shards owned;
     for (const std::uint32_t shard : assigned_) owned.set(shard);
-    if (sites_) sites_->own(base_.now, owned);
+    sites_->own(base_.now, owned);
     feed(gateway::ShardsAssigned{assigned_});
     serve_sites();
   });
@@ -83,7 +79,7 @@ void GatewayNode::assign(std::vector<std::uint32_t> shards) {
 void GatewayNode::tell_topics(const std::string& not_listed) {
   hidden = not_listed;
   when_awake(life_, [this] {
-    if (sites_) sites_->poll_began(base_.now);
+    sites_->poll_began(base_.now);
     gateway::TopicsKnown known;
     known.producer_memory_ms = to_millis(plan_.rules.memory);
     for (const std::string& topic : log_.topics()) {
@@ -169,7 +165,7 @@ void GatewayNode::perform(gateway::Effects effects) {
                 a->answer.batch.first.value(), a->answer.batch.last.value(), a->answer.error, a->answer.offset.value(),
                 a->answer.leader_epoch.value());
       uplink::Answers one;
-      if (sites_) sites_->answered(a->answer);
+      sites_->answered(a->answer);
       one.batches.push_back(a->answer);
       answer(a->agent, one);
     } else if (const auto* l = std::get_if<gateway::AnswerLook>(&effect)) {
@@ -186,7 +182,8 @@ void GatewayNode::perform(gateway::Effects effects) {
     } else if (const auto* d = std::get_if<gateway::Read>(&effect)) {
       read(*d);
     } else if (const auto* p = std::get_if<gateway::PublishTopics>(&effect)) {
-      if (const auto list = sites_ ? sites_->polled(base_.now, wall(), p->list) : p->list) broadcast(*list);
+      sites_->polled(base_.now, wall(), p->list);
+      publish_token();
     } else if (const auto* s = std::get_if<gateway::Subscribe>(&effect)) {
       base_.say("gateway {}: subscribes to shard {}", index_, s->shard);
       subscribe(s->shard, true);

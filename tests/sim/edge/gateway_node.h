@@ -38,7 +38,7 @@ class GatewayNode {
   void begin_session();
   bool assemble(const UpMessage& message);
   void hear(const FleetMessage& message);
-  void broadcast(const uplink::TopicList& list);
+  void publish_token();
   void serve_sites();
   void attend();
   void subscribe(std::uint32_t shard, bool on);
@@ -74,8 +74,8 @@ class GatewayNode {
   std::uint64_t session_ = 0;
   Instant awake_at_{};
   Instant armed_ = never;
-  std::optional<gateway::Sites> sites_;            // none in a released gateway
-  std::optional<gateway::Assemblies> assemblies_;  // none up to 0.4
+  std::optional<gateway::Sites> sites_;
+  std::optional<gateway::Assemblies> assemblies_;
   Instant sites_armed_ = never;
   std::optional<gateway::Attendance> attendance_;
   bool attends_ = false, connected_ = false, refused_ = false;

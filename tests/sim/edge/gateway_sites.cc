@@ -7,7 +7,7 @@
 namespace edgelog::sim::edge {
 
 void GatewayNode::begin_session() {
-  if (sites_) sites_->session_started(base_.now);
+  sites_->session_started(base_.now);
   feed(gateway::SessionStarted{});
   cloud_.replay_states(index_);
   serve_sites();
@@ -17,13 +17,8 @@ void GatewayNode::hear(const FleetMessage& message) {
   if (!connected_) return;
   when_awake(life_, [this, message, session = session_] {
     if (session != session_) return;
-    if (!sites_) {
-      if (message.kind == FleetMessage::Kind::online) later(seconds(1), [this] { tell_topics(hidden); });
-      return;
-    }
     if (message.kind == FleetMessage::Kind::offline) sites_->offline(message.agent);
-    if (message.kind == FleetMessage::Kind::online)
-      sites_->online(base_.now, message.agent, uplink::pulse_in(message.properties).has_value());
+    if (message.kind == FleetMessage::Kind::online) sites_->online(base_.now, message.agent);
     if (uplink::Heartbeat heartbeat; uplink::decode(message.payload, heartbeat))
       sites_->heartbeat(message.agent, heartbeat, uplink::question_in(message.properties));
     serve_sites();
@@ -32,7 +27,6 @@ void GatewayNode::hear(const FleetMessage& message) {
 
 // True if this piece completes its batch.
 bool GatewayNode::assemble(const UpMessage& message) {
-  if (!assemblies_) return false;
   Buffer payload = message.piece;
   auto piece = uplink::piece_in(payload);
   if (!piece) return base_.fail(message.agent + " sends a piece that cannot be read"), false;
@@ -53,12 +47,9 @@ bool GatewayNode::assemble(const UpMessage& message) {
   return outcome.batch.has_value();
 }
 
-void GatewayNode::broadcast(const uplink::TopicList& list) {
+void GatewayNode::publish_token() {
   if (!connected_) return;
-  uplink::TopicList stamped = list;
-  stamped.gateway_time = wall();
-  cloud_.publish_topics(stamped);
-  attendance_->list_answered(true);
+  attendance_->token_answered(true);
   attend();
 }
 
@@ -66,7 +57,7 @@ void GatewayNode::broadcast(const uplink::TopicList& list) {
 void GatewayNode::serve_sites() {
   if (!sites_) return;
   if (connected_)
-    sites_->send(base_.now, {wall(), Duration{0}, assemblies_ ? &*assemblies_ : nullptr, nullptr, &plan_.deletions},
+    sites_->send(base_.now, {wall(), Duration{0}, &*assemblies_, nullptr, &plan_.deletions},
                  [this](const std::string& agent, Bytes payload) {
                    if (uplink::is_call(payload)) base_.injected(Fault::site_called);
                    base_.say("gateway {}: {} {}", index_, uplink::is_call(payload) ? "calls" : "lists the topics of",

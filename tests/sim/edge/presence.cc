@@ -44,7 +44,7 @@ void GatewayNode::refuse_subscriptions(bool refused) {
   attend();
 }
 
-// Who can serve takes part: the list is told every ten seconds.
+// Who can serve takes part: the token is published every ten seconds.
 void GatewayNode::judge_attendance() {
   const Instant able = std::max(able_since_, awake_at_);
   if (!core_ || !connected_ || refused_ || base_.now - able < seconds(20)) return;

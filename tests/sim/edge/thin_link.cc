@@ -35,13 +35,12 @@ void LinkChecker::sent(const Content& content, std::size_t bytes) {
               [&] { return fmt::format("{} bytes went for a batch of {} on an unbroken link", all, content.bytes); });
 }
 
-// A picture that a released gateway needs whole cannot be passed, so such seeds promise no delay.
 void LinkChecker::committed(const std::string& topic, const Content& content) {
   const LinkPlan& link = plan_.link;
   if (!link.is_only_fault) return;
   for (const Record& record : content.records)
     if (record.fact && record.fact->of_backlog) backlog_arrived_.insert(record.fact->id);
-  if (topic != "doors" || link.resets() || sent_unmeasured_ || (link.picture_bytes > 0 && !plan_.has_pieces())) return;
+  if (topic != "doors" || link.resets()) return;
   first_door_at_ = std::min(first_door_at_, base_.now);
   for (const Record& record : content.records) {
     if (!record.fact || record.fact->made < first_door_at_) continue;  // it waited for the connection
@@ -51,12 +50,11 @@ void LinkChecker::committed(const std::string& topic, const Content& content) {
   }
 }
 
-// The backlog may take half as long again as its bytes need in the time that connections leave. Small batches are
-// allowed more, for their headers and for waiting on each connection's first answer.
+// The backlog may take half as long again as its bytes need in the time that connections leave.
 Instant LinkChecker::backlog_due() const {
   const LinkPlan& link = plan_.link;
   const std::int64_t bytes = link.backlog_events * (LinkPlan::reading_bytes + 20) + link.picture_bytes;
-  std::int64_t ms = to_millis(link.time_for(bytes)) * (plan_.has_pieces() ? 18 : 25) / 10;
+  std::int64_t ms = to_millis(link.time_for(bytes)) * 18 / 10;
   if (link.resets()) ms = ms * (to_millis(link.life) + 1000) / to_millis(link.sending_time);
   return Instant{} + LinkPlan::first_dial + link.handshake() + link.life +
          milliseconds(ms + 10 * to_millis(link.round_trip) + 30'000);

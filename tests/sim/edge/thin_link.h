@@ -35,9 +35,6 @@ class LinkChecker {
   // So many bytes of this batch were handed to the link.
   void sent(const Content& content, std::size_t bytes);
   void committed(const std::string& topic, const Content& content);
-  // The stand-in for a released agent hears broadcasts from the start, so it may send a whole batch before its first
-  // PUBACK. No delay is promised then. Today's agent subscribes to them only after a PUBACK.
-  void sends_unmeasured() { sent_unmeasured_ = true; }
   // The backlog must have arrived by then.
   Instant backlog_due() const;
   void check_backlog();
@@ -48,7 +45,6 @@ class LinkChecker {
   std::map<std::pair<ProducerId, Sequence>, std::int64_t> sent_bytes_;
   std::set<std::uint64_t> backlog_arrived_;  // facts
   Instant first_door_at_ = never;
-  bool sent_unmeasured_ = false;
 };
 
 }  // namespace edgelog::sim::edge

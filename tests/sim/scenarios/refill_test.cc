@@ -29,9 +29,6 @@ class Refill : public testing::Test {
   }
   void list() {
     bench.core->topics_deleted(deletions);
-    broadcast();
-  }
-  void broadcast() {
     uplink::TopicList topics;
     topics.gateway_time = bench.cloud_time();
     for (const char* topic : {"doors", "edgelog.gaps"})
@@ -93,9 +90,8 @@ class Refill : public testing::Test {
   Log log;
   std::map<std::string, WallMillis> deletions;
   LeaderEpoch epoch{5};
-  bool loses_answers = false;                      // of batches
-  std::int64_t events_per_connection = INT64_MAX;  // A larger batch never arrives.
-  std::function<void()> after_sighting = [] {};    // Runs once, when a look has shown an event.
+  bool loses_answers = false;                    // of batches
+  std::function<void()> after_sighting = [] {};  // Runs once, when a look has shown an event.
 
  private:
   void serve() {
@@ -112,7 +108,6 @@ class Refill : public testing::Test {
     const Offset base = log[batch.topic].end();
     constexpr std::int16_t out_of_order_sequence = 45;
     if (base == Offset{0} && batch.batch.sequence > 0) return bench.answer(batch, out_of_order_sequence, base, epoch);
-    if (batch.batch.count() > events_per_connection) return;
     land(batch);
     if (!loses_answers) bench.answer(batch, 0, base, epoch);
   }
@@ -295,21 +290,6 @@ TEST_F(Refill, EventsAreLateIfRetentionMayHaveRemovedALateCopy) {
   become({{"doors", {5, {}}}}, 2000);
   ASSERT_EQ(doors(), (Indexes{0, 1}));
   for (const auto& [producer, record] : log["doors"].records) EXPECT_TRUE(!record.fact || record.late);
-}
-
-TEST_F(Refill, ABatchThatOutlastsThreeConnectionsIsSentInSmallerOnes) {
-  become({{"doors", {10, {}}}}, 5);
-  send(6);
-  events_per_connection = 2;
-  become({{"doors", {10, {}}}}, 2000);
-  bench.core->set_link_batch_bytes(100);
-  for (int i = 0; i < 3; ++i) {
-    ASSERT_EQ(doors(), Indexes{});
-    bench.step(agent::Disconnected{});
-    connect();
-  }
-  EXPECT_EQ(doors(), (Indexes{0, 1, 2, 3, 4, 5}));
-  EXPECT_EQ(lost(), 0);
 }
 
 TEST_F(Refill, EventsBehindASurvivorAreNotLate) {
@@ -542,20 +522,6 @@ TEST_F(Refill, ASiteHearsOfAnErasureBeforeItWritesToTheNewTopic) {
   EXPECT_EQ(doors(), (Indexes{2, 3}));
   become({}, 2000);
   EXPECT_EQ(doors(), (Indexes{2, 3}));
-  EXPECT_EQ(lost(), 0);
-}
-
-TEST_F(Refill, ABroadcastDoesNotRuleOutAnErasure) {
-  send(2);
-  log.clear();
-  epoch = LeaderEpoch{6};
-  const WallMillis erased = bench.cloud_time();
-  broadcast();
-  send(1);
-  EXPECT_EQ(doors(), Indexes{});
-  bench.core->topic_erased("doors", erased);
-  list();
-  EXPECT_EQ(doors(), (Indexes{2}));
   EXPECT_EQ(lost(), 0);
 }
 

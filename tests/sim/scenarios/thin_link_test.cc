@@ -83,55 +83,16 @@ TEST(ThinLink, OnAFullLinkOnlyAnUrgentEventGoesBeforeThePreviousAnswer) {
   }
 }
 
-TEST(ThinLink, WithoutPiecesASealedBatchIsSplitBeforeItIsPublished) {
+TEST(ThinLink, ABatchThatOutlastsConnectionsIsOnlyRepeated) {
   Bench b;
-  b.config.batch_bytes = 6400;
+  b.thin_link = true;
   b.open();
-  for (int i = 0; i < 100; ++i) b.take("climate");
-  b.core->set_link_batch_bytes(500);
+  for (int i = 0; i < 10; ++i) b.take("climate");
   b.connect();
-  ASSERT_EQ(b.batches.size(), 1u);
-  EXPECT_LE(b.last_batch().batch.bytes, 500);
-  EXPECT_GE(b.last_batch().batch.count(), 20);
-  EXPECT_TRUE(b.fences.empty());
-}
-
-// The batch went whole while the link seemed fast.
-class CutOffBatch : public ::testing::Test {
- protected:
-  void cut_off_three_times(std::int32_t link_batch_bytes) {
-    b.thin_link = true;
-    b.config.batch_bytes = 6400;
-    b.open();
-    for (int i = 0; i < 100; ++i) b.take("climate");
+  for (int i = 0; i < 3; ++i) {
+    b.step(agent::Disconnected{});
     b.connect();
-    b.core->set_link_batch_bytes(link_batch_bytes);
-    for (int i = 0; i < 3; ++i) {
-      ASSERT_TRUE(b.fences.empty());
-      b.step(agent::Disconnected{});
-      b.connect();
-    }
   }
-
-  Bench b;
-};
-
-TEST_F(CutOffBatch, IsFencedAndSplitIfItIsTooLargeForTheLink) {
-  cut_off_three_times(500);
-  ASSERT_EQ(b.fences.size(), 1u);
-  const agent::BatchRow whole = b.last_batch().batch;
-  b.step(agent::HandedOver{b.fences.back().publish});
-  b.answer_fence(b.fences.back(), Offset{0});
-  ASSERT_EQ(b.looks.size(), 1u);
-  b.answer_look(b.looks.back(), Offset{1}, {fence_at(b.fences.back().id, 0)});
-  EXPECT_EQ(b.last_batch().batch.first, whole.first);
-  EXPECT_NE(b.last_batch().batch.producer, whole.producer);
-  EXPECT_LE(b.last_batch().batch.bytes, 500);
-  EXPECT_TRUE(b.gaps.empty());
-}
-
-TEST_F(CutOffBatch, IsOnlyRepeatedIfItSuitsTheLinkOrCanGoInPieces) {
-  cut_off_three_times(INT32_MAX);
   EXPECT_TRUE(b.fences.empty());
   EXPECT_EQ(b.batches.size(), 4u);
 }
@@ -141,7 +102,6 @@ class SendQueueTest : public ::testing::Test {
  protected:
   static constexpr agent::StreamId doors{1}, alarms{2}, climate{3};
 
-  void SetUp() override { queue.listed(1, std::vector<uplink::Assembled>{}); }
   void add(agent::StreamId stream, std::size_t bytes) {
     queue.add({{stream, 1},
                std::to_string(stream.value()),
@@ -192,7 +152,7 @@ TEST_F(SendQueueTest, ContinuesWhereTheGatewayIsAndRepeatsOnlyAnEmptyPiece) {
   const uplink::AssemblyId id = last_piece().id;
   queue.clear();
   taken = sent.size();
-  queue.listed(2, std::vector<uplink::Assembled>{{id, 5000}});
+  queue.listed({{id, 5000}});
   add(climate, 6000);
   EXPECT_EQ(last_piece().offset, 5000);
   pass(1);
@@ -223,14 +183,12 @@ TEST_F(SendQueueTest, ReportsAHoleBehindTheLastPieceOnceThatHasLeft) {
   EXPECT_TRUE(queue.take_incomplete().empty());
 }
 
-TEST_F(SendQueueTest, CountsTheBytesBeforeADoorOnlyIfTheyCanBeCut) {
+TEST_F(SendQueueTest, CountsTheBytesBeforeADoor) {
   add(climate, 60'000);
   EXPECT_EQ(queue.bytes_before_urgent(false), 0);
   EXPECT_EQ(queue.bytes_before_urgent(true), 1200);
   add(doors, 200);
   EXPECT_EQ(queue.bytes_before_urgent(false), 1200);
-  queue.listed(2, std::nullopt);
-  EXPECT_EQ(queue.bytes_before_urgent(true), 0);
 }
 
 TEST_F(SendQueueTest, GivesUpAHalfSentBatchThatIsUnwantedOrFindsNoRoom) {
@@ -299,26 +257,6 @@ TEST(ThinLink, APlaceThatADroppedBatchFreesIsOfferedBeforeMoreIsSent) {
   EXPECT_EQ(queue.take_finished().size(), 1U);
   queue.send();
   EXPECT_EQ(published, 1);
-}
-
-TEST_F(SendQueueTest, SendsWholeBatchesOnceOnlyReleasedGatewaysAnswer) {
-  add(climate, 60'000);
-  queue.listed(1, std::nullopt);
-  EXPECT_TRUE(queue.cuts());
-  queue.listed(2, std::nullopt);
-  pass(1);
-  EXPECT_EQ(sent.back().size(), 60'000u);
-}
-
-TEST_F(SendQueueTest, KeepsCuttingWhileAGatewayStartsButNotForOneThatOnlyBroadcasts) {
-  queue.clear();
-  for (int i = 0; i < 4; ++i) queue.listed(0, std::nullopt);
-  EXPECT_TRUE(queue.cuts());
-  queue.listed(2, std::vector<uplink::Assembled>{});
-  for (int i = 0; i < 4; ++i) queue.listed(0, std::nullopt);
-  EXPECT_TRUE(queue.cuts());
-  queue.listed(0, std::nullopt);
-  EXPECT_FALSE(queue.cuts());
 }
 
 TEST(LinkMeter, BroadbandSendsItsFirstBatchesWholeAndAFallbackIsNoticed) {

@@ -91,7 +91,7 @@ TEST(SiteCommands, ACrashAfterThePublishLeavesOneUnknownOutcomeInTheLog) {
     const uplink::Command command{
         .position = {WallMillis{1}, LeaderEpoch{1}, Offset{0}}, .device = "d", .value = R"({"n":1})"};
     const uplink::CommandOffer offer{poll->run, poll->asked_at, 0, "t", {}, 60'000, {command}};
-    EXPECT_TRUE(bench.driver->uplink_message(uplink::ack_topic("edge-1"), uplink::encode(offer), false));
+    EXPECT_TRUE(bench.driver->uplink_message(uplink::encode(offer)));
     EXPECT_EQ(publishes, run == 1 ? 0 : 1);
     std::ranges::copy(bench.stored(), std::back_inserter(events));
     EXPECT_EQ(publishes, 1);

@@ -73,7 +73,7 @@ TEST(Driver, AnEventInDoubtBecomesAWholeDeadLetterBetweenOthers) {
                            0,
                            LeaderEpoch{1},
                            {}});
-  b.driver->uplink_message(uplink::ack_topic("edge-1"), uplink::encode(answers), false);
+  b.driver->uplink_message(uplink::encode(answers));
   b.deliver("events/doors/cellar", "{third");
   b.settle();
 

@@ -161,7 +161,7 @@ struct Bench {
     list.producer_memory_ms = 86'400'000;
     for (auto& topic : topics)
       list.topics.push_back({topic, message_bytes_max, {{end, LeaderEpoch{1}}, {end, LeaderEpoch{1}}}});
-    EXPECT_TRUE(driver->uplink_message(std::string(uplink::topics_topic), uplink::encode(list), false));
+    driver->listed(list);
   }
   // The gateway's part: every batch that was sent is durable, one after another in its partition.
   int answer_all() {
@@ -184,7 +184,7 @@ struct Bench {
     }
     const int count = static_cast<int>(answers.batches.size());
     if (count > 0) {
-      EXPECT_TRUE(driver->uplink_message(uplink::ack_topic("edge-1"), uplink::encode(answers), false));
+      EXPECT_TRUE(driver->uplink_message(uplink::encode(answers)));
     }
     return count;
   }

@@ -29,7 +29,11 @@ TEST(LoadedLink, ADoorDoesNotWaitForThePreviousAnswerThoughTheQueueIsEmpty) {
   while (noise.size() < 15'000) noise += std::to_string(random.next());
   b.deliver("events/climate/hall", R"({"noise":")" + noise + "\"}");
   b.settle(milliseconds(100));
-  ASSERT_EQ(std::ranges::count(b.uplink.sent, uplink::up_topic("edge-1", "climate"), &Sent::topic), 1);
+  const auto ends_batch = [](const Sent& sent) {
+    const auto piece = uplink::piece_in(sent.payload);
+    return piece && piece->is_last();
+  };
+  ASSERT_EQ(std::ranges::count_if(b.uplink.sent, ends_batch), 1);
   open_door();
   b.settle(milliseconds(1500));
   const std::vector<StreamStatus> streams = b.driver->core().status();

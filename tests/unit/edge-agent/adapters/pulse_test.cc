@@ -18,7 +18,6 @@ class PulseTest : public ::testing::Test {
   int heartbeats_in(int count_of_seconds) {
     int sent = 0;
     for (int i = 0; i < count_of_seconds; ++i, now = now + seconds(1)) {
-      pulse.begins_to_listen(now);
       if (!pulse.due(now, vitals)) continue;
       last = pulse.question(now);
       pulse.asked(now, ++ticket, vitals);
@@ -80,17 +79,13 @@ TEST_F(PulseTest, AnUploadIsAnnouncedOnceAndCalledOffAfterItsTransfer) {
   EXPECT_FALSE(last.uploading);
 }
 
-TEST_F(PulseTest, WithoutAnAnswerItListensAndBeatsAsReleasedGatewaysExpect) {
+TEST_F(PulseTest, AQuestionIsRepeatedEveryTenSecondsUntilItIsAnswered) {
   answers = false;
   pulse.called();
   EXPECT_EQ(heartbeats_in(3), 1);
-  EXPECT_FALSE(pulse.listens());
   EXPECT_EQ(heartbeats_in(100), 10);
-  pulse.connected();
-  EXPECT_TRUE(pulse.listens());
   answers = true;
   EXPECT_EQ(heartbeats_in(800), 1);
-  EXPECT_FALSE(pulse.listens());
 }
 
 TEST_F(PulseTest, AListThatWasOvertakenOrNeverAskedForIsNotUsed) {

@@ -110,10 +110,13 @@ TEST_F(LargeBatches, AreRepeatedWhenNoAnswerFollowsTheTransfer) {
   b.list_topics({"front"});
   b.settle(seconds(30));
   b.driver->handed_over(b.uplink.tickets);
+  // The transfer has shown that the link is thin, so the repeat goes in pieces.
+  const auto is_piece = [](const Sent& one) { return uplink::piece_in(one.payload).has_value(); };
   b.settle(seconds(4));
   EXPECT_EQ(large_publishes(), 1);
+  EXPECT_FALSE(std::ranges::any_of(b.uplink.sent, is_piece));
   b.settle(seconds(4));
-  EXPECT_EQ(large_publishes(), 2);
+  EXPECT_TRUE(std::ranges::any_of(b.uplink.sent, is_piece));
 }
 
 TEST_F(LargeBatches, AreReadFromTheLogForARepeatIfTooLargeToCache) {

@@ -25,7 +25,7 @@ class ReportingTest : public testing::Test {
     pass(seconds(1), {});
     hear(uplink::encode(uplink::Carried{uplink::Document::report_request, ""}));
   }
-  void hear(Bytes payload) { driver.uplink_message(uplink::ack_topic("edge-1"), payload, false); }
+  void hear(Bytes payload) { driver.uplink_message(payload); }
   // Returns how many heartbeats carried a stamp meanwhile.
   std::ptrdiff_t pass(Duration time, const std::function<Remarks()>& seen) {
     link.stamps.clear();

@@ -15,12 +15,14 @@ struct TakesAll final : Uplink {
   void unsubscribe(const std::string&) override {}
   void hold(bool) override {}
   void reconnect() override {}
-  bool publish(const std::string& topic, Bytes, bool, const UserProperties&) override {
+  bool publish(const std::string& topic, Bytes payload, bool retain, const UserProperties&) override {
     published.push_back(topic);
+    if (retain) retained.emplace_back(topic, payload.size());
     return up;
   }
   bool up = false;
   std::vector<std::string> published;
+  std::vector<std::pair<std::string, std::size_t>> retained;  // topic and size
 };
 
 // A gateway whose group never answers: what it is told shows in whether it joins and leaves.
@@ -33,6 +35,8 @@ class BridgeTest : public ::testing::Test {
                1) {
     answer_nothing<wire::CreateTopicsRequest, wire::CreateTopicsResponse>();
     answer_nothing<wire::DescribeConfigsRequest, wire::DescribeConfigsResponse>();
+    log.add_topic("edgelog.gaps", 1);
+    log.on<wire::ListOffsetsRequest>([this](LinkId link, const client::Asked& asked) { log.answer_ends(link, asked); });
     bridge.start();
     run(milliseconds(500));  // the topics rest
   }
@@ -56,7 +60,7 @@ class BridgeTest : public ::testing::Test {
     ASSERT_EQ(states["mqtt"], "connected; waiting for a message to oneself");
     bridge.message({"edgelog/1/up/self/gateway", {}, {}});
     ASSERT_EQ(states["mqtt"], "");
-    bridge.acknowledged(std::string(uplink::topics_topic), 0);
+    bridge.acknowledged("edgelog/1/gateways", 0);
     run();
     ASSERT_EQ(states["group"], "not joined yet");
   }
@@ -78,6 +82,24 @@ TEST_F(BridgeTest, AnMqttOutageCostsNoTurns) {
   EXPECT_GT(alarm.wake(), alarm.now()) << "and what was due is no more";
 }
 
+TEST_F(BridgeTest, ItLeavesTheGroupWhileTheServerRefusesItsToken) {
+  join();
+  bridge.acknowledged("edgelog/1/gateways", 0x87);
+  EXPECT_EQ(states["mqtt publish"], "edgelog/1/gateways: refused, reason 0x87");
+  EXPECT_TRUE(states["group"].starts_with("left"));
+  uplink.published.clear();
+  run(seconds(21));
+  ASSERT_GT(std::ranges::count(uplink.published, "edgelog/1/gateways"), 0);
+  bridge.acknowledged("edgelog/1/gateways", 0);
+  EXPECT_EQ(states["group"], "not joined yet");
+}
+
+TEST_F(BridgeTest, ItClearsTheRetainedListOnceAndRetainsNothingElse) {
+  join();
+  run(seconds(30));
+  EXPECT_EQ(uplink.retained, (decltype(uplink.retained){{"edgelog/1/topics", 0}}));
+}
+
 TEST_F(BridgeTest, OnlyTheShardsFiltersCountForTheGroup) {
   join();
   bridge.filters_refused("1 of 130", {"edgelog/1/hb/+", "edgelog/1/state/+"});
@@ -95,7 +117,7 @@ TEST_F(BridgeTest, OnlyTheShardsFiltersCountForTheGroup) {
 TEST_F(BridgeTest, WithoutAMessageToItselfItIsNotReadyAndTakesNoShards) {
   connect();
   run();
-  bridge.acknowledged(std::string(uplink::topics_topic), 0);
+  bridge.acknowledged("edgelog/1/gateways", 0);
   run(seconds(6));
   EXPECT_EQ(states["mqtt"],
             "the server withholds messages: let this gateway's user read edgelog/1/# in its access list");
@@ -130,7 +152,7 @@ TEST_F(BridgeTest, AHeartbeatHasItsTopicsCreated) {
   EXPECT_EQ(std::find(created.begin(), created.end(), "idle"), created.end());
 }
 
-TEST_F(BridgeTest, AConnectionHasTheListMadeAtOnce) {
+TEST_F(BridgeTest, AConnectionHasTheLogPolledAtOnce) {
   ASSERT_GT(alarm.wake(), alarm.now());
   connect();
   EXPECT_LE(alarm.wake(), alarm.now());

@@ -45,6 +45,20 @@ class FakeLog {
         partition.replica_nodes.push_back(NodeId{static_cast<std::int32_t>(r) + 1});
     }
   }
+  // Answers a ListOffsetsRequest: each partition ends at 40.
+  void answer_ends(LinkId link, const client::Asked& asked) {
+    wire::ListOffsetsResponse response;
+    const auto request = asked.as<wire::ListOffsetsRequest>();
+    for (const auto& topic : request.topics) {
+      auto& out = response.topics.emplace_back();
+      out.name = topic.name;
+      for (const auto& partition : topic.partitions) {
+        out.partitions.emplace_back().partition_index = partition.partition_index;
+        out.partitions.back().offset = Offset{40};
+      }
+    }
+    links.answer(link, response);
+  }
   // Lets time pass and answers; `also` is called whenever something has happened.
   void run(Duration time = Duration{0}, const std::function<void()>& also = [] {}) {
     const Instant until = timer.now() + time;

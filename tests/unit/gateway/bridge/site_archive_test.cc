@@ -27,14 +27,13 @@ class Archiving : public testing::Test {
             R"({{"v":1,"online":{0},"since_ms":{1},"seen_ms":500000,"agent_time_ms":500000,"clock_trusted":true,)"
             R"("streams":[{{"topic":"doors","newest":{2},"acknowledged":0,"backlog":{2},"state":"flowing"}}]}})",
             online, since_ms, backlog),
-        {run, sending_box, said_goodbye});
+        {run, sending_box});
     if (claim) last_claim = *claim;
     if (claim) archive.logged(claim->key, claim->value);
     return claim.has_value();
   }
   SiteArchive archive;
   std::string run = "r", sending_box;  // An agent up to 0.8 sends none.
-  bool said_goodbye = false;
   SiteArchive::Record last_claim;
   WallMillis now{1'000'000};
 };
@@ -108,19 +107,17 @@ TEST_F(Archiving, ANewBoxThatStopsBeforeItReportsHidesNoGap) {
   report("a");
   beat(false, 600'000, 30);
   sending_box = "b";
-  said_goodbye = true;
   beat(false, 500'001);
   EXPECT_THAT(report("b").gap.value(), testing::HasSubstr(R"("backlog":30)"));
-  EXPECT_TRUE(beat(false, 500'001));
+  beat(false, 500'001);
+  EXPECT_FALSE(report("c").gap);
 }
 
 TEST_F(Archiving, ANewBoxThatCrashesBeforeItReportsMakesNoGap) {
   sending_box = "a";
-  said_goodbye = true;
   report("a");
   beat(false, 500'001);
   sending_box = "b";
-  said_goodbye = false;
   beat(false, 600'000, 2);
   EXPECT_FALSE(report("b").gap);
 }
@@ -133,12 +130,10 @@ class UnreportedBoxes : public Archiving {
   }
   void stop(const std::string& box) {
     sending_box = box;
-    said_goodbye = true;
     beat(false, 500'001);
   }
   bool die(const std::string& box, int backlog) {
     sending_box = box;
-    said_goodbye = false;
     return beat(false, 600'000, backlog);
   }
 };

@@ -117,18 +117,7 @@ class TopicsTest : public ::testing::Test {
     log.on<wire::DescribeConfigsRequest>(
         [this](LinkId link, const client::Asked&) { log.links.answer(link, wire::DescribeConfigsResponse{}); });
     log.on<wire::ListOffsetsRequest>([this](LinkId link, const client::Asked& asked) {
-      if (hold_ends) return;
-      wire::ListOffsetsResponse response;
-      const auto request = asked.as<wire::ListOffsetsRequest>();
-      for (const auto& topic : request.topics) {
-        auto& out = response.topics.emplace_back();
-        out.name = topic.name;
-        for (const auto& partition : topic.partitions) {
-          out.partitions.emplace_back().partition_index = partition.partition_index;
-          out.partitions.back().offset = Offset{40};
-        }
-      }
-      log.links.answer(link, response);
+      if (!hold_ends) log.answer_ends(link, asked);
     });
   }
   void start(std::int16_t replication, std::vector<TopicRule> rules = {{"doors", 3}}) {

@@ -13,18 +13,18 @@ class AttendanceTest : public ::testing::Test {
   }
   void join() {
     connect();
-    attendance.list_answered(true);
+    attendance.token_answered(true);
     ASSERT_TRUE(attendance.wanted(now));
   }
   Attendance attendance{seconds(10)};
   Instant now{1'000'000'000};
 };
 
-TEST_F(AttendanceTest, JoinsOnceTheServerHasTakenTheList) {
+TEST_F(AttendanceTest, JoinsOnceTheServerHasTakenTheToken) {
   EXPECT_FALSE(attendance.wanted(now));
   connect();
   EXPECT_FALSE(attendance.wanted(now));
-  attendance.list_answered(true);
+  attendance.token_answered(true);
   EXPECT_TRUE(attendance.wanted(now));
   EXPECT_EQ(attendance.deadline(), never);
 }
@@ -39,7 +39,7 @@ TEST_F(AttendanceTest, LeavesWhenMqttWasAwayForAWhileAndComesBackWithIt) {
   now = now + seconds(20);
   connect();
   EXPECT_FALSE(attendance.wanted(now));
-  attendance.list_answered(true);
+  attendance.token_answered(true);
   EXPECT_TRUE(attendance.wanted(now));
 }
 
@@ -50,7 +50,7 @@ TEST_F(AttendanceTest, AConnectionThatComesAndGoesIsNone) {
   attendance.disconnected(now + seconds(8));
   EXPECT_EQ(attendance.deadline(), now + seconds(10));
   connect();
-  attendance.list_answered(true);
+  attendance.token_answered(true);
   EXPECT_TRUE(attendance.wanted(now + seconds(30)));
 }
 
@@ -69,13 +69,13 @@ TEST_F(AttendanceTest, AnAbsenceThatIsOverIsNoDeadline) {
 TEST_F(AttendanceTest, WhatTheServerRefusesKeepsItOut) {
   connect();
   attendance.filters_refused(true);
-  attendance.list_answered(true);
+  attendance.token_answered(true);
   EXPECT_FALSE(attendance.wanted(now));
   attendance.filters_refused(false);
   EXPECT_TRUE(attendance.wanted(now));
-  attendance.list_answered(false);
+  attendance.token_answered(false);
   EXPECT_FALSE(attendance.wanted(now));
-  attendance.list_answered(true);
+  attendance.token_answered(true);
   EXPECT_TRUE(attendance.wanted(now));
   attendance.filters_refused(true);
   EXPECT_FALSE(attendance.wanted(now));
@@ -83,7 +83,7 @@ TEST_F(AttendanceTest, WhatTheServerRefusesKeepsItOut) {
 
 TEST_F(AttendanceTest, WhoCannotReadStaysOut) {
   attendance.connected();
-  attendance.list_answered(true);
+  attendance.token_answered(true);
   EXPECT_FALSE(attendance.wanted(now)) << "nothing came yet";
   attendance.can_read(true);
   EXPECT_TRUE(attendance.wanted(now));
@@ -94,7 +94,7 @@ TEST_F(AttendanceTest, WhoCannotReadStaysOut) {
 TEST_F(AttendanceTest, NoEndedOneJoinsAgain) {
   join();
   attendance.end();
-  attendance.list_answered(true);
+  attendance.token_answered(true);
   EXPECT_FALSE(attendance.wanted(now));
 }
 

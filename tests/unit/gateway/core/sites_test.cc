@@ -29,12 +29,11 @@ class SitesTest : public ::testing::Test {
       return true;
     });
   }
-  void end_poll() {
-    if (auto list = sites.polled(now, wall(), log)) broadcasts.push_back(std::move(*list));
-  }
+  void end_poll() { sites.polled(now, wall(), log); }
   void pass(Duration time) {
     for (const Instant end = now + time; now < end; now = now + milliseconds(50)) {
-      if (sites.poll_due() <= now) {
+      if (std::min(sites.poll_due(), refresh_at) <= now) {
+        refresh_at = now + seconds(10);  // as Topics does
         sites.poll_began(now);
         end_poll();
       }
@@ -51,13 +50,13 @@ class SitesTest : public ::testing::Test {
   uplink::TopicPartition& doors(std::size_t partition) { return log.topics[1].partitions[partition]; }
 
   Instant now = Instant{} + seconds(100);
+  Instant refresh_at{};
   Duration clock_error{0};
   uplink::TopicList log;
-  Sites sites{[](const std::string& topic) { return topic == "climate"; }};
+  Sites sites;
   std::int32_t number = 0;
   std::map<std::string, std::vector<uplink::SiteList>> lists;
   std::map<std::string, int> calls;
-  std::vector<uplink::TopicList> broadcasts;
 };
 
 TEST_F(SitesTest, ASiteHearsOfItsOwnPartitionOnly) {
@@ -88,7 +87,6 @@ TEST_F(SitesTest, NothingIsSentWhileEndsGrowAndOthersComeAndGo) {
   doors(0).end = Offset{500};
   log.topics.push_back({"more-results", 1000, {{Offset{0}, LeaderEpoch{0}}}});
   sites.offline("south");
-  sites.online(now, "released", false);
   pass(seconds(800));
   EXPECT_TRUE(lists.empty());
   EXPECT_TRUE(calls.empty());
@@ -152,7 +150,7 @@ TEST_F(SitesTest, ASiteThatAskedJustBeforeTheClockJumpedIsCalledToo) {
 
 TEST_F(SitesTest, OnlyTheOwnerSpeaksAndANewOwnerCallsAThousandSitesASecond) {
   sites.own(now, Shards());
-  for (int i = 0; i < 3000; ++i) sites.online(now, "site-" + std::to_string(i), true);
+  for (int i = 0; i < 3000; ++i) sites.online(now, "site-" + std::to_string(i));
   ask("north", "doors", 0);
   pass(seconds(20));
   EXPECT_TRUE(lists.empty() && calls.empty());
@@ -172,20 +170,15 @@ TEST_F(SitesTest, AnUploadGetsAListEveryTenSecondsUntilItEnds) {
   EXPECT_EQ(lists["north"].size(), 1U);
 }
 
-TEST_F(SitesTest, TheBroadcastHasTheTopicsThatSettingsOrHeartbeatsName) {
-  EXPECT_EQ(broadcasts.front().topics.size(), 3U) << "no heartbeat can have come yet";
-  EXPECT_EQ(broadcasts.back().topics.size(), 1U);
-  uplink::Heartbeat released;
-  released.streams.emplace_back().topic = "doors";
-  sites.heartbeat("old", released, std::nullopt);
+TEST_F(SitesTest, ATopicIsInUseOnceAHeartbeatNamesIt) {
+  ask("north", "doors", 0);
+  uplink::Heartbeat without_question;
+  without_question.streams.emplace_back().topic = "climate";
+  sites.heartbeat("old", without_question, std::nullopt);
+  sites.offline("north");
   pass(seconds(2));
-  EXPECT_EQ(broadcasts.back().topics.size(), 2U);
-  broadcasts.clear();
-  for (int second = 0; second < 100; ++second) {
-    ask("north", "doors", 0);
-    pass(seconds(1));
-  }
-  EXPECT_EQ(broadcasts.size(), 10U);
+  EXPECT_TRUE(sites.is_named("doors") && sites.is_named("climate"));
+  EXPECT_FALSE(sites.is_named("results"));
   EXPECT_FALSE(lists.contains("old"));
 }
 

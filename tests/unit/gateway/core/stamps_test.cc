@@ -73,7 +73,7 @@ TEST_F(StampsTest, AnOrderGoesOnlyToAManagedSiteThatIsOnlineAndOurs) {
   hear("r", "");
   EXPECT_EQ(pass(seconds(5)).second, 0);
   hear("r", "", "");
-  stamps.offline(now, "a1", false);
+  stamps.offline(now, "a1");
   EXPECT_EQ(pass(seconds(5)).second, 0);
   stamps.own(now, {});
   hear("r", "", "");
