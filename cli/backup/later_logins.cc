@@ -58,15 +58,20 @@ std::string names_line(const char* heading, const std::set<std::string>& names) 
 
 }  // namespace
 
+bool is_of_same_server(const PresentLog& present, const Path& data, const restore::Plan& plan, bool is_paused) {
+  if (!present.has_whole_metadata() || !shares_a_topic(present.inventory().controller, plan.metadata.controller))
+    return false;
+  const auto age = read_logins_age(data);
+  return !is_paused || !age || plan.reaches <= age->restored_at;
+}
+
 std::optional<WallMillis> start_of_later_logins(const PresentLog& present, const Path& data, const restore::Plan& plan,
                                                 bool is_paused) {
-  if (!present.has_whole_metadata() || !shares_a_topic(present.inventory().controller, plan.metadata.controller))
-    return std::nullopt;
+  if (!is_of_same_server(present, data, plan, is_paused)) return std::nullopt;
   const auto age = read_logins_age(data);
   if (!age) return plan.reaches;
   if (plan.reaches <= age->known_until) return any_time;
-  // A spare machine that is still paused gets a newer backup of the real server.
-  return plan.reaches <= age->restored_at || is_paused ? std::nullopt : std::optional(plan.reaches);
+  return plan.reaches <= age->restored_at ? std::nullopt : std::optional(plan.reaches);
 }
 
 std::vector<std::string> keep_later_logins(restore::Plan& plan, const Inventory& present, WallMillis since) {

@@ -10,6 +10,9 @@
 
 namespace edgelog::backup {
 
+// False if `present` is another installation, or a spare machine that gets a newer backup of the real server.
+bool is_of_same_server(const PresentLog& present, const Path& data, const restore::Plan& plan, bool is_paused);
+
 // This machine's passwords, rights and secret files count if they were set at this time or later. Nothing: it is
 // another installation, or was not in service when the backup was made. `data` is the directory of `present`.
 std::optional<WallMillis> start_of_later_logins(const PresentLog& present, const Path& data, const restore::Plan& plan,

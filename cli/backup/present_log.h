@@ -22,6 +22,7 @@ class PresentLog {
   explicit PresentLog(const Path& directory) : disk_(directory) {}
 
   const Inventory& inventory() const { return inventory_; }
+  broker::Store& store() { return *store_; }
   const restore::Holdings& holdings() const { return holdings_; }
   // The id of the cluster whose log this is. It is empty for a broker that has not joined one yet.
   std::string cluster_id() const;

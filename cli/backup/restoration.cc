@@ -109,6 +109,7 @@ Status Restoration::read_file() {
   const auto bytes = check_archive_file(options_, files_, outline_, progress_);
   if (!bytes) return bytes.error();
   file_bytes_ = *bytes;
+  later_erasures_.read_beside(options_.file, outline_.heading.cluster_id, options_.identity);
   return Ok{};
 }
 
@@ -160,6 +161,8 @@ void Restoration::read_present_log() {
   auto opened = PresentLog::open(options_.data);
   uncounted_ = opened || opened.error().code == Code::not_found ? "" : opened.error().what;
   present_ = opened ? std::move(*opened) : nullptr;
+  if (present_ && is_of_same_server(*present_, options_.data, plan_, is_paused(options_.root)))
+    later_erasures_.read_present(*present_);
 }
 
 void Restoration::draw_balance() {
@@ -292,16 +295,18 @@ void Restoration::pause() {
                                   fmt::join(hosts.others, ", ")));
 }
 
+Status Restoration::take_over_bucket() {
+  TRY(restore::stop_predecessors(*bucket_, plan_));
+  // They may have moved on since the check. Once they find the markers, they keep all that the bucket names now.
+  options_.generation = findings_->timeline.backup ? findings_->timeline.name : "";
+  TRY(survey());
+  plan_ = restore::make_plan(sources(), options_.choices, generation_);
+  if (plan_.conflicts.empty()) return Ok{};
+  return Error{Code::io, "the bucket has changed since the check; run the restore again"};
+}
+
 Status Restoration::build_log(const Path& staging) {
-  if (findings_ && options_.choices.take_over) {
-    TRY(restore::stop_predecessors(*bucket_, plan_));
-    // They may have moved on since the check. Once they find the markers, they keep all that the bucket names now.
-    options_.generation = findings_->timeline.backup ? findings_->timeline.name : "";
-    TRY(survey());
-    plan_ = restore::make_plan(sources(), options_.choices, generation_);
-    if (!plan_.conflicts.empty())
-      return Error{Code::io, "the bucket has changed since the check; run the restore again"};
-  }
+  if (findings_ && options_.choices.take_over) TRY(take_over_bucket());
   const std::vector<std::string> kept = plan_later_logins();
   io::Loop loop;
   auto disk = io::PosixDisk::open(staging, [&loop](std::function<void()> work) { loop.post(std::move(work)); });
@@ -322,6 +327,7 @@ Status Restoration::build_log(const Path& staging) {
   const auto replaced = present_ ? std::optional(present_->inventory()) : std::nullopt;
   // An order may have been withdrawn since the backup, and a site cannot undo an upgrade.
   builder.remove_keys(std::string(fleet::sites_topic), fleet::key_of(fleet::Kind::upgrade, ""));
+  TRY(later_erasures_.add_to(builder, plan_));
   const auto restored = builder.finish(replaced);
   if (!restored) return restored.error();
   std::vector<std::string> losses = rollback_lines(*rollbacks);
@@ -330,7 +336,7 @@ Status Restoration::build_log(const Path& staging) {
                                  ops::plural(builder.removed_keys(), "order")));
   if (findings_)
     losses.insert(losses.begin(), fmt::format("This cluster writes to {}/{}.", bucket_->url(), generation_));
-  for (const auto& lines : {losses, user_lines(*restored, replaced), kept})
+  for (const auto& lines : {losses, user_lines(*restored, replaced), kept, later_erasures_.report(plan_)})
     report_.insert(report_.end(), lines.begin(), lines.end());
   return note_age_of_logins(staging, options_.data, plan_, later_logins_);
 }

@@ -7,6 +7,7 @@
 #include <vector>
 
 #include "cli/backup/lake_restore.h"
+#include "cli/backup/later_erasures.h"
 #include "cli/backup/present_log.h"
 #include "cli/backup/remote_settings.h"
 #include "cli/backup/server_files.h"
@@ -45,6 +46,8 @@ class Restoration {
   const std::vector<restore::Balance>& balance() const { return balance_; }
   // Why the events of the present log cannot be counted. It is empty if they can, or there is no log.
   const std::string& uncounted() const { return uncounted_; }
+  // Why the erasures since the backup cannot be kept. It is empty if they can, or none is recorded here.
+  std::string unread_erasures() const { return later_erasures_.problem(); }
   bool leaves_cluster() const { return present_ && present_->has_other_brokers(); }
   bool uses_bucket() const { return findings_.has_value(); }
   // The time until which another cluster may be using the history that the plan takes over, or 0.
@@ -70,6 +73,7 @@ class Restoration {
   void draw_balance();
   Status leave_cluster(const Path& staging) const;
   Status stage();
+  Status take_over_bucket();
   Status build_log(const Path& staging);
   std::vector<std::string> plan_later_logins();
   void keep_later_secrets();
@@ -90,6 +94,7 @@ class Restoration {
   std::vector<std::string> occupied_, report_;
   std::unique_ptr<PresentLog> present_;     // null: there is none, or it cannot be read
   std::optional<WallMillis> later_logins_;  // as start_of_later_logins() gives it
+  LaterErasures later_erasures_;
   std::string uncounted_;
   std::vector<restore::Balance> balance_;
   std::vector<LakeRestore> lakes_;

@@ -6,6 +6,7 @@
 #include "cli/backup/cut.h"
 #include "cli/backup/destination.h"
 #include "cli/backup/disks.h"
+#include "cli/backup/erasure_records.h"
 #include "cli/backup/lake_backup.h"
 #include "cli/backup/restoration.h"
 #include "cli/commands/backup_record.h"
@@ -74,6 +75,7 @@ class BackupRun {
     if (!written) return Error{written.error().code, written.error().what + deletions_text(". Deleted ")};
     if (is_complete()) outcome.backups.newest_ms = heading_.at.value();
     const std::int64_t bytes = outcome.backups.bytes = backup::size_of(archive.path());
+    save_erasures(call.cluster());
     copy_lakes(bytes);
     if (!series_.deleted().empty()) text_ += deletions_text(" Deleted ") + ".";
     if (!failures_.empty()) call.exit_code = 1;
@@ -143,6 +145,15 @@ class BackupRun {
     if (to_.kind == backup::Destination::Kind::nightly_series) outcome.beside_log = "";
     const backup::Path file = is_beside_log_ && to_.is_series() ? series_.last_good() : "";
     if (!file.empty()) outcome.beside_log = fmt::format("{} ({})", file.string(), size_text(backup::size_of(file)));
+  }
+
+  // The older files of the series need them.
+  void save_erasures(Cluster& cluster) {
+    if (!joins_series() || backup::is_paused(root_)) return;
+    const Status saved = backup::save_erasure_records(cluster, to_);
+    if (saved) return;
+    failures_.push_back("the log is saved, but not the erasures for older backups: " + saved.error().what);
+    text_ += " A restore of an older backup may undo erasures: " + saved.error().what + ".";
   }
 
   void copy_lakes(std::int64_t file_bytes) {

@@ -231,7 +231,8 @@ std::vector<Command> lake_commands() {
   return {
     {"erase", "TOPIC [TOPIC...]", "Erase a person's events, and list each copy that remains", erase_events,
      {where_flag, {"field", "FIELD", "the field of --values-file"}, {"values-file", "FILE", "up to 1,000 values, one in each line"},
-      anywhere_flag, from_flag, to_flag, {"dry-run", "", "only count the events"}, lakes_flag, config_flag, wait_flag, yes_flag},
+      anywhere_flag, from_flag, to_flag, {"dry-run", "", "only count the events"}, lakes_flag, config_flag, wait_flag,
+      {"root", "DIR", "holds etc/edgelog with backup.toml; default: /"}, yes_flag},
      {"doors --where card=4711", "doors --field card --values-file cards.txt", "climate energy --where key=ams/flat-2 --to 2026-12-01"}},
     {"lake erase", "TOPIC [TOPIC...]", "Erase a person's rows from every file of these topics' tables", lake_erase,
      {where_flag, anywhere_flag, from_flag, to_flag, {"dry-run", "", "only count the rows, and show some"},

@@ -1,12 +1,15 @@
 #pragma once
-// One run of `edgelog erase` or `edgelog lake erase`. Both store requests, hide the events from edgelog's readers, and
-// wait for the lakes. The first also takes the queries' results and the list of devices, and ends with a checked list.
-// lake_erase.cc has the flags, the requests and the lakes; erase.cc has the log and that list.
+// One run of `edgelog erase`, `edgelog import --undo` or `edgelog lake erase`. All store requests, hide the events from
+// edgelog's readers, and wait for the lakes. The first two also reach queries and sinks, and end with a checked list.
+// lake_erase.cc has the flags and the requests, erase.cc the preview, and erase_finish.cc what follows the requests.
+#include "cli/backup/destination.h"
 #include "cli/commands/call.h"
+#include "cli/erase/logs.h"
+#include "cli/erase/queries.h"
 #include "cli/erase/remains.h"
+#include "cli/import/records.h"
 #include "cli/lake/files.h"
 #include "cli/lake/lakes.h"
-#include "ops/erase/finder.h"
 
 namespace edgelog::ops::cli {
 
@@ -15,13 +18,19 @@ class EraseCommand {
   explicit EraseCommand(Call& call) : call_(call) {}
   Status erase_in_lakes();
   Status erase_everywhere();
+  struct Undo {
+    std::string sentence;  // It begins the closing list.
+    std::int64_t events = 0;
+    Duration timeout;
+  };
+  // The call is connected, and the imports are marked as undone.
+  Status undo_imports(const std::vector<importing::ImportRecord>& records, const Undo& undo);
 
  private:
   struct Where {
     std::string field;
     std::vector<std::string> values;  // An event needs one of them.
   };
-  using FoundByTopic = std::map<std::string, erasing::Found>;
 
   Status read_flags();
   Status read_values();
@@ -39,21 +48,31 @@ class EraseCommand {
   Result<Matches> show_matches(Lakes& lakes, const Lakes::Awaited& table, std::vector<std::string>& lines) const;
   std::vector<std::string> preview(Lakes& lakes);
   Status list_rows(Lakes& lakes) const;
+  Status print_dry_run(Lakes& lakes);
+  Status send_and_await(Lakes& lakes);
   Status report(Lakes& lakes) const;
   std::vector<std::string> other_tables(const Lakes& lakes) const;
 
   Status check_topics(const Lakes& lakes) const;
   Status check_fields(const Lakes& lakes, const std::string& topic, const erasing::Found& in_log) const;
-  Result<FoundByTopic> search_logs(bool are_sent) const;
   Result<std::vector<std::string>> preview_everywhere(Lakes& lakes, const std::vector<std::string>& named);
+  Status show_preview(const std::vector<std::string>& lines) const;
+  Status add_undo_requests(Lakes& lakes, const importing::ImportRecord& record);
+
+  Status finish(Lakes& lakes);
+  Result<backup::Destination> store_beside_backups();
   Status hide_events();
   Status forget_devices();
+  Status await_queries(Lakes& lakes);
+  void add_outcome(const erasing::QueryOutcome& outcome);
+  void await_sinks();
   void check_lake(Lakes& lakes, const Lakes::Awaited& table);
-  void check_logs();
-  Status report_everywhere(Lakes& lakes);
+  std::int64_t check_logs();
+  void check_everything(Lakes& lakes, const Result<backup::Destination>& nightly);
+  Status print_list(std::int64_t events) const;
 
   Call& call_;
-  bool is_everywhere_ = false;
+  bool is_everywhere_ = false, is_undo_ = false;
   std::vector<Where> conditions_;
   std::vector<std::string> tables_;  // Those that were named, and then their results and copies.
   CopiesOfTopics copies_;
@@ -64,9 +83,11 @@ class EraseCommand {
   Matches previewed_;
   std::map<std::string, std::optional<std::set<std::string>>> lake_fields_;  // By table; nothing if it was not read.
 
-  FoundByTopic last_found_;
-  std::int64_t previewed_events_ = 0, hidden_events_ = 0, erased_rows_ = 0;
-  std::vector<std::string> done_, failures_;
+  decltype(erasing::LogSearch::starts) starts_;
+  std::vector<erasing::Withdrawal> withdrawals_;
+  erasing::Hidden hidden_;
+  std::int64_t previewed_events_ = 0, undone_events_ = 0, erased_rows_ = 0;
+  std::vector<std::string> done_, checked_, failures_;  // The second are about stores that had nothing to change.
   erasing::Remainders remainders_;
 };
 

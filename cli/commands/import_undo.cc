@@ -2,6 +2,7 @@
 #include <fmt/core.h>
 
 #include "cli/commands/call.h"
+#include "cli/commands/erase_command.h"
 #include "cli/commands/import.h"
 #include "cli/import/identity.h"
 #include "cli/import/preview.h"
@@ -141,9 +142,9 @@ Status import_undo(Call& call) {
     call.concerned_sites.push_back(record.site);
     TRY(hide_import(call.cluster(), record));
   }
-  TRY(erase_from_lakes(call.cluster(), *records,
-                       call.has("timeout") ? call.cluster().options().timeout : seconds(600)));
-  return call.done(imports == 0 ? nothing : fmt::format("Undid {}.", what), {{"events", events}});
+  return EraseCommand(call).undo_imports(*records,
+                                         {imports == 0 ? nothing : fmt::format("Undid {}.", what), events,
+                                          call.has("timeout") ? call.cluster().options().timeout : seconds(600)});
 }
 
 }  // namespace edgelog::ops::cli

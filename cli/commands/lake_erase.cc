@@ -369,6 +369,34 @@ Status EraseCommand::report(Lakes& lakes) const {
   return Ok{};
 }
 
+Status EraseCommand::print_dry_run(Lakes& lakes) {
+  const auto lines = preview(lakes);
+  if (call_.has("json"))
+    TRY(call_.done(fmt::format("{}", fmt::join(lines, "\n")),
+                   {{"rows", previewed_.named}, {"elsewhere", previewed_.loose}}));
+  else
+    for (const std::string& line : lines) print_line(printable(line));
+  return lakes.check_complete();
+}
+
+// A login that may only erase from the lakes leaves the rest to `edgelog watch` and the next backup.
+Status EraseCommand::send_and_await(Lakes& lakes) {
+  Cluster& cluster = call_.cluster();
+  const auto warn = [](std::string_view what, const Status& step) {
+    if (!step) tell(printable(fmt::format("edgelog: warning: {}: {}", what, step.error().what)));
+  };
+  const std::string_view shown = "readers may still show these events", counted = "queries may still count these rows";
+  warn(shown, erasing::prepare_logins(cluster));
+  warn(counted, erasing::list_lake_periods(cluster, lakes, requests_));
+  TRY(send_requests(lakes));
+  if (const auto stored = store_beside_backups(); !stored && stored.error().code != Code::not_found)
+    warn("the request is not stored beside the backups", stored.error());
+  warn(shown, hide_events());
+  TRY(lakes.await(awaited_, timeout_));
+  warn(counted, erasing::release_lake_periods(cluster, lakes));
+  return Ok{};
+}
+
 Status EraseCommand::erase_in_lakes() {
   TRY(read_flags());
   TRY(call_.connect());
@@ -376,22 +404,10 @@ Status EraseCommand::erase_in_lakes() {
   TRY(lakes.find(timeout_));
   TRY(make_requests(lakes));
   if (call_.has("csv")) return list_rows(lakes);
-  if (call_.has("dry-run") || !call_.has("yes")) {
-    const auto lines = preview(lakes);
-    if (call_.has("dry-run") && call_.has("json")) {
-      TRY(call_.done(fmt::format("{}", fmt::join(lines, "\n")),
-                     {{"rows", previewed_.named}, {"elsewhere", previewed_.loose}}));
-      return lakes.check_complete();
-    }
-    for (const std::string& line : lines) call_.has("dry-run") ? print_line(printable(line)) : tell(printable(line));
-    if (call_.has("dry-run")) return lakes.check_complete();
-  }
+  if (call_.has("dry-run")) return print_dry_run(lakes);
+  for (const std::string& line : call_.has("yes") ? std::vector<std::string>() : preview(lakes)) tell(printable(line));
   TRY(call_.confirmed(question("row")));
-  TRY(send_requests(lakes));
-  // A login that may only erase from the lakes leaves this to `edgelog watch`.
-  for (const Status& step : {erasing::prepare_logins(call_.cluster()), hide_events()})
-    if (!step) tell(printable("edgelog: warning: readers may still show these events: " + step.error().what));
-  TRY(lakes.await(awaited_, timeout_));
+  TRY(send_and_await(lakes));
   TRY(report(lakes));
   return lakes.check_complete();
 }

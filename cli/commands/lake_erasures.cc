@@ -3,6 +3,8 @@
 
 #include "cli/commands/call.h"
 #include "cli/commands/commands.h"
+#include "cli/erase/logs.h"
+#include "cli/erase/rights.h"
 #include "cli/lake/files.h"
 #include "cli/lake/lakes.h"
 #include "common/config/quantity.h"
@@ -56,6 +58,10 @@ Status repeat_requests(Call& call, Lakes& lakes, Duration timeout) {
                                               plural(std::ssize(*saved), "request"));
   if (!saved->empty() && !call.has("yes")) TRY(confirm(consequence, "repeat"));
   TRY(lakes.topic().send(*saved));
+  // A login that may only erase from the lakes leaves this to `edgelog watch`.
+  const Status prepared = erasing::prepare_logins(call.cluster());
+  if (const auto hidden = prepared ? erasing::hide_by_stored_requests(call.cluster()) : prepared.error(); !hidden)
+    tell(printable("edgelog: warning: readers may still show erased events: " + hidden.error().what));
   return lakes.await(awaited, timeout);
 }
 

@@ -4,6 +4,7 @@
 #include "cli/commands/call.h"
 #include "cli/commands/commands.h"
 #include "cli/commands/consent.h"
+#include "cli/erase/logs.h"
 #include "cli/import/admin_login.h"
 #include "cli/import/undo_rights.h"
 #include "cli/migrate/history.h"
@@ -82,6 +83,15 @@ Status report_settings(Call& call, Cluster& to, Lines& lines) {
   return Ok{};
 }
 
+// MirrorMaker gives events other offsets and producers, so they have to be found again.
+Status report_erasures(Cluster& to, Lines& lines) {
+  const auto hidden = erasing::hide_by_stored_requests(to);
+  TRY(hidden);
+  if (*hidden > 0)
+    lines.push_back(fmt::format("Hid {} in the new cluster.", plural(*hidden, "erased or undone event")));
+  return Ok{};
+}
+
 Status report_history(Call& call, Cluster& to, Lines& lines) {
   auto topics = migrating::hand_over_history(call.cluster(), to, call.has("dry-run"));
   if (!topics) return topics.error();
@@ -148,6 +158,7 @@ Status migrate(Call& call) {
   TRY(check_sees_everything(to, "new"));
   Lines lines;
   Status status = report_settings(call, to, lines);
+  if (status && !call.has("dry-run")) status = report_erasures(to, lines);
   if (status) status = report_history(call, to, lines);
   if (status) status = report_alarms(call.cluster(), lines);
   if (status) status = report_users(call, to, lines);

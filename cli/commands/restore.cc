@@ -80,9 +80,8 @@ std::vector<std::string> next_steps(const backup::RestoreOptions& options, const
                            ? "This broker now holds everything. On each other server: sudo edgelog restore --join"
                            : "This broker now holds everything. If this is a rehearsal, leave the other servers alone. "
                              "Otherwise, on each other server: sudo edgelog restore --join");
-  lines.push_back(fmt::format(
-      "Erased data may be BACK. Repeat each `edgelog lake erase`, and each purge or deletion of a topic, since {}.",
-      second_text(restoration.plan().heading.at.value())));
+  lines.push_back(fmt::format("Deleted topics may be BACK. Repeat each purge or deletion of a topic since {}.",
+                              second_text(restoration.plan().heading.at.value())));
   lines.emplace_back(
       "Sites with agent 0.8 or later send their last three days again; `edgelog status` shows their progress.");
   lines.emplace_back("Sites report the events that stay lost: edgelog losses. Restart your own Kafka clients.");
@@ -149,6 +148,10 @@ bool add_lake_failures(Consequences& all, const backup::Restoration& restoration
   return true;
 }
 
+void add_unread_erasures(Consequences& all, const std::string& problem) {
+  if (!problem.empty()) all.warn("Erased events come BACK, since the later erasures cannot be read: " + problem);
+}
+
 Consequences consequences_of(const backup::RestoreOptions& options, const backup::Restoration& restoration) {
   const restore::Plan& plan = restoration.plan();
   Consequences all;
@@ -184,6 +187,7 @@ Consequences consequences_of(const backup::RestoreOptions& options, const backup
   for (const backup::LakeRestore& each : restoration.lakes())
     each.replaces() ? all.warn(each.plan()) : all.tell(each.plan());
   add_lake_failures(all, restoration);
+  add_unread_erasures(all, restoration.unread_erasures());
   if (!options.file.empty()) add_newer_backup(all, options.file, restoration.file_heading());
   return all;
 }

@@ -4,6 +4,7 @@
 #include "cli/backup/saved_topic.h"
 #include "cli/commands/consent.h"
 #include "cli/commands/recovery.h"
+#include "cli/erase/logs.h"
 #include "cli/lake/kept_topics.h"
 #include "cli/lake/requests.h"
 #include "common/uplink/names.h"
@@ -99,6 +100,11 @@ Status verify_copy(Cluster& cluster, const std::string& name, std::int64_t promi
                fmt::format("it has {}, and the plan promised {}", plural(events, "event"), count_text(promised))};
 }
 
+Status hide_erased_in_copy(Cluster& cluster, const std::string& name) {
+  TRY(erasing::hide_by_stored_requests(cluster, name));
+  return Ok{};
+}
+
 }  // namespace
 
 Status restore_topic_command(Call& call) {
@@ -125,6 +131,7 @@ Status restore_topic_command(Call& call) {
   Status copied = note_copy(cluster, topic, name);
   if (copied) copied = saved.copy_to(writer);
   if (copied) copied = verify_copy(cluster, name, saved.summary().events);
+  if (copied) copied = hide_erased_in_copy(cluster, name);
   if (!copied)
     return Error{Code::io, fmt::format("topic {0} is INCOMPLETE: {1}. Run `edgelog topic delete {0}`, and then this "
                                        "command again",

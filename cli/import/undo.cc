@@ -5,7 +5,9 @@
 #include "cli/import/preview.h"
 #include "cli/import/undo_rights.h"
 #include "common/sasl/scram.h"
+#include "common/text/base64.h"
 #include "common/text/history.h"
+#include "common/text/replayed.h"
 #include "common/text/strings.h"
 #include "ops/kafka/groups.h"
 #include "ops/kafka/undone.h"
@@ -24,14 +26,16 @@ std::string copy_sentence(const Group& group, const std::string& topic) {
   name.remove_prefix(lake::group_prefix.size());
   if (name.ends_with(lake::group_suffix))
     return fmt::format("  The lake {} loses their rows.", name.substr(0, name.size() - lake::group_suffix.size()));
-  return fmt::format("  The sink {} keeps the rows that it has copied; delete them in its table.", name);
+  return fmt::format("  The sink {} deletes their rows, if it has created its table.", name);
 }
 
-// It has the import's id, so that a repeated command finds it again.
-lake::Request request_for(const ImportRecord& record, const cli::ErasureTopic& earlier) {
-  lake::Request request{record.id, record.topic, text::hex(sasl::random_bytes(16)), {}};
-  for (const auto& [id, other] : earlier.requests())
-    if (other.topic == record.topic) request.salt = other.salt;
+// Its id follows from the import's, so that a repeated command finds it again. It must be hexadecimal.
+lake::Request request_for(const ImportRecord& record, const std::string& topic, const cli::ErasureTopic& earlier) {
+  const bool has_own_id = topic == record.topic && !text::is_replay_import(record.id);
+  const std::string id = has_own_id ? record.id : fmt::format("{:016x}", fnv1a(topic, fnv1a(record.id)));
+  lake::Request request{id, topic, text::hex(sasl::random_bytes(16)), {}};
+  for (const auto& [other_id, other] : earlier.requests())
+    if (other.topic == topic) request.salt = other.salt;
   request.version = lake::undo_version;
   request.made = io::wall_now();
   request.conditions.push_back(
@@ -44,15 +48,15 @@ lake::Request request_for(const ImportRecord& record, const cli::ErasureTopic& e
 Result<std::vector<std::string>> describe_undo(Cluster& cluster, const ImportRecord& record, const Imports& all) {
   if (record.undone)
     return std::vector{
-        fmt::format("The import {} is already undone. This only checks that no lake still has its rows.", record.id)};
+        fmt::format("The import {} is already undone. This only checks where copies remain.", record.id)};
   std::vector<Group> groups;
   TRY(read_all_groups(cluster, groups));
   std::vector<std::string> lines{
       fmt::format("The import {} has {} of {} in {}, from {}.", record.id,
                   record.events < 0 ? "some events" : plural(record.events, "event"), record.site, record.topic,
                   period_text(record.period(), record.zone)),
-      "  The console, `edgelog query` and `edgelog consume` will skip them, from version 0.8 on.",
-      fmt::format("  Backups keep them. Until retention deletes them, sinks and other Kafka clients still receive "
+      "  The console, `edgelog query` and `edgelog consume` will skip them, and queries will take them out.",
+      fmt::format("  Backups keep them. Until retention deletes them, Kafka clients still receive "
                   "them, with the header {}={}.",
                   text::import_header, record.id)};
   for (const Group& group : groups)
@@ -78,19 +82,28 @@ Status hide_import(Cluster& cluster, ImportRecord record) {
   return write_record(cluster, record);
 }
 
-Status erase_from_lakes(Cluster& cluster, const std::vector<ImportRecord>& records, Duration timeout) {
-  cli::Lakes lakes(cluster);
-  TRY(lakes.find(std::min<Duration>(timeout, seconds(10))));
-  std::vector<cli::Lakes::Awaited> awaited;
+Result<lake::Request> store_undo_request(Cluster& cluster, cli::ErasureTopic& stored, const ImportRecord& record,
+                                         const std::string& topic) {
+  lake::Request request = request_for(record, topic, stored);
+  if (const auto earlier = stored.requests().find(request.id); earlier != stored.requests().end())
+    return earlier->second;
+  TRY(cli::mark_events(cluster, request));
+  TRY(stored.send({request}));
+  TRY(stored.catch_up());
+  return request;
+}
+
+std::map<std::string, std::map<PartitionIndex, std::int64_t>> starts_of(Cluster& cluster,
+                                                                        const std::vector<ImportRecord>& records) {
+  std::map<std::string, std::map<PartitionIndex, std::int64_t>> starts;
   for (const ImportRecord& record : records) {
-    lake::Request request = request_for(record, lakes.topic());
-    TRY(cli::mark_events(cluster, request));
-    if (!lakes.topic().requests().contains(request.id)) TRY(lakes.topic().send({request}));
-    for (const std::string& name : lakes.with_table(record.topic)) awaited.push_back({request.id, record.topic, name});
+    std::int64_t& start = starts[record.topic].try_emplace(record.partition, record.offset).first->second;
+    start = std::min(start, record.offset);
   }
-  if (const Status erased = lakes.await(awaited, timeout); !erased)
-    return Error{erased.error().code, erased.error().what + ". A lake before version 0.8 obeys once it is upgraded"};
-  return lakes.check_complete();
+  for (const ImportRecord& record : records)
+    if (const auto topic = cluster.topic(record.topic); !topic || text::base64url(topic->id) != record.topic_id)
+      starts.erase(record.topic);
+  return starts;
 }
 
 }  // namespace edgelog::ops::importing

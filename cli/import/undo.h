@@ -10,7 +10,12 @@ Result<std::vector<std::string>> describe_undo(Cluster& cluster, const ImportRec
 
 // Our readers skip the events from then on.
 Status hide_import(Cluster& cluster, ImportRecord record);
-// Waits until each lake that has their topic has lost the rows. A lake that is set up later never keeps them.
-Status erase_from_lakes(Cluster& cluster, const std::vector<ImportRecord>& records, Duration timeout);
+// Asks lakes and sinks to delete the import's rows of that topic, unless an earlier run has. A lake that is set up
+// later never keeps them.
+Result<lake::Request> store_undo_request(Cluster& cluster, cli::ErasureTopic& stored, const ImportRecord& record,
+                                         const std::string& topic);
+// Where the events begin, by topic and partition. It leaves out a topic that is no longer the one that got them.
+std::map<std::string, std::map<PartitionIndex, std::int64_t>> starts_of(Cluster& cluster,
+                                                                        const std::vector<ImportRecord>& records);
 
 }  // namespace edgelog::ops::importing

@@ -56,16 +56,29 @@ using Settings = SettingsCopy::Settings;
 // It tells an earlier run's record from one that somebody has set in that cluster.
 constexpr std::string_view copy_header = "edgelog.migrated";
 
+// A lake answers again in the other cluster. A place would hide whichever event of its time has its offset there.
+bool is_bound_to_log(std::string_view topic, std::string_view key) {
+  if (topic == lake::erasures_topic) return lake::is_reply_key(key);
+  return topic == undone_topic && key.starts_with(erased_places_prefix);
+}
+
+// `edgelog watch` then looks for an undone import by its header too, since a mirrored event has another producer.
+std::string value_to_copy(std::string_view topic, const EventView& record) {
+  auto request = topic == lake::erasures_topic ? lake::decode_request(record.key(), record.value()) : std::nullopt;
+  if (!request || request->version != lake::undo_version) return std::string(record.value());
+  request->repeated = true;
+  return lake::encode(*request);
+}
+
 Result<Settings> read_settings(Cluster& cluster, std::string_view topic) {
   Settings settings;
   const Reader::Visit take = [&](const EventView& record) {
     const auto* const kind = std::ranges::find_if(setting_kinds, [&](const SettingKind& one) {
       return one.topic == topic && record.key().starts_with(one.key_prefix);
     });
-    // A lake answers again in the other cluster.
-    if (kind != setting_kinds.end() && !(topic == lake::erasures_topic && lake::is_reply_key(record.key())))
+    if (kind != setting_kinds.end() && !is_bound_to_log(topic, record.key()))
       settings[{kind - setting_kinds.begin(), std::string(record.key())}] = {
-          record.time_ms, record.record.value ? std::optional(std::string(record.value())) : std::nullopt,
+          record.time_ms, record.record.value ? std::optional(value_to_copy(topic, record)) : std::nullopt,
           !record.header(copy_header).empty()};
     return true;
   };

@@ -78,12 +78,10 @@ std::vector<RecordPlace> places_of_rows(const lake::Rows& rows) {
 
 }  // namespace
 
-// An undone import is hidden by its producer, and needs no places.
 std::vector<lake::Request> requests_for(const std::string& topic, const std::vector<lake::Request>& all) {
   std::vector<lake::Request> requests;
   for (const lake::Request& request : all)
-    if (request.version != lake::undo_version && (request.topic == topic || is_dead_letter_topic(topic)))
-      requests.push_back(request);
+    if (request.topic == topic || is_dead_letter_topic(topic)) requests.push_back(request);
   return requests;
 }
 
@@ -205,7 +203,7 @@ Status Finder::search_log(Cluster& cluster, std::vector<Range>& ranges, const st
 Status Finder::search_late_rows(Cluster& cluster) {
   lake::Selection earlier{.to_ms = 0, .clock = lake::Selection::Clock::arrival_time};
   for (const lake::Erasure& erasure : erasures_)
-    if (erasure.request.version < lake::late_version)
+    if (erasure.request.version < lake::undo_version)
       earlier.to_ms = std::max(earlier.to_ms, erasure.request.made.value() + 1);
   const auto archive = Archive::open(cluster, topic_, earlier, Prefer::lake);
   TRY(archive);

@@ -33,6 +33,11 @@ Result<std::vector<Range>> whole_log(Cluster& cluster, const std::string& topic)
 class Finder {
  public:
   Finder(const ClusterOptions& login, std::string topic, const std::vector<lake::Erasure>& erasures);
+  // For a log without a running broker. The caller adds the records, and has them judged from time to time.
+  Finder(TakenBack taken_back, std::string topic, const std::vector<lake::Erasure>& erasures)
+      : topic_(std::move(topic)), erasures_(erasures), taken_back_(std::move(taken_back)) {}
+  void add(const EventView& record);
+  Status judge_waiting();
 
   // Moves each range's start behind what it has searched. It stops early if `goes_on` returns false.
   Status search_log(Cluster& cluster, std::vector<Range>& ranges, const std::function<bool()>& goes_on);
@@ -48,9 +53,7 @@ class Finder {
     lake::Rows rows = {};
     std::vector<RecordPlace> places = {};
   };
-  void add(const EventView& record);
   Origin& origin_named(const std::string& topic);
-  Status judge_waiting();
   Status judge(lake::Eraser& eraser, const lake::Columns& columns, const lake::Rows& rows,
                const std::vector<RecordPlace>& places);
 

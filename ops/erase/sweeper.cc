@@ -25,11 +25,20 @@ std::string basis_of(const Topic& topic, const std::vector<lake::Request>& reque
   return fmt::format("{:016x}", hash);
 }
 
+// Readers know an undone import by its producer, unless its events were copied to another topic or cluster.
+std::vector<lake::Request> requests_to_sweep(const std::map<std::string, lake::Request>& stored) {
+  std::vector<lake::Request> requests;
+  for (const auto& [id, request] : stored)
+    if (request.version != lake::undo_version || request.repeated) requests.push_back(request);
+  return requests;
+}
+
 }  // namespace
 
 Status Sweeper::read_requests() {
   return requests_topic_.read_on([this](const EventView& record) {
     const std::string key(record.key());
+    periods_.note(record);
     requests_.erase(key);
     if (auto request = lake::decode_request(key, record.value(), WallMillis{record.time_ms}))
       requests_.emplace(key, std::move(*request));
@@ -81,7 +90,7 @@ Status Sweeper::sweep_log(const std::string& topic, const std::vector<lake::Eras
 // Only a request of an earlier version leaves late rows in the lake. Those that come from now on pass the log.
 Status Sweeper::sweep_lake(const std::string& topic, const std::vector<lake::Erasure>& erasures, Progress& progress) {
   const auto keeps_late_rows = [&](const lake::Erasure& erasure) {
-    return erasure.request.topic == topic && erasure.request.version < lake::late_version;
+    return erasure.request.topic == topic && erasure.request.version < lake::undo_version;
   };
   if (progress.has_searched_lake || io::boottime_now() < lakes_due_[topic]) return Ok{};
   if (std::ranges::none_of(erasures, keeps_late_rows)) return Ok{};
@@ -134,10 +143,8 @@ Status Sweeper::step() {
   TRY(read_requests());
   if (requests_.empty()) return Ok{};
   if (!is_loaded_) TRY(load_progress());
-  std::vector<lake::Request> all;
-  all.reserve(requests_.size());
-  for (const auto& [id, request] : requests_) all.push_back(request);
-  Status outcome = Ok{};
+  const std::vector<lake::Request> all = requests_to_sweep(requests_);
+  Status outcome = periods_.release(cluster_, requests_);
   for (const Topic& topic : std::vector(cluster_.topics())) {
     const auto requests = may_have_erased_events(topic.name) ? requests_for(topic.name, all) : decltype(all)();
     if (const Status swept = requests.empty() ? Status(Ok{}) : sweep(topic, requests); !swept) outcome = swept;

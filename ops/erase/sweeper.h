@@ -3,6 +3,7 @@
 // not listed: those that arrive late, are refilled or restored, or whose command was killed or older than places.
 // It saves how far it has searched in edgelog.watch, after the places. One thread.
 #include "ops/erase/finder.h"
+#include "ops/erase/restored_periods.h"
 #include "ops/kafka/follower.h"
 
 namespace edgelog::ops::erasing {
@@ -36,6 +37,7 @@ class Sweeper {
   Follower requests_topic_{cluster_, lake::erasures_topic};
   std::map<std::string, lake::Request> requests_;
   std::map<std::string, Progress> progress_;
+  RestoredPeriods periods_;
   bool is_loaded_ = false;
   Instant devices_due_{}, saving_due_{};
   std::map<std::string, Instant> lakes_due_;

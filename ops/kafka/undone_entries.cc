@@ -50,13 +50,17 @@ Status list_void_results(Cluster& cluster, const std::string& topic, const Erase
   return writer.flush();
 }
 
-Status list_period(Cluster& cluster, const UndoneEntry& period) {
-  TRY(ensure_table(cluster, undone_topic));
+std::string period_value(const UndoneEntry& period) {
   json::Builder value;
   value.integer("v", 1).text("topic", period.topic).integer("from_ms", period.from_ms).integer("to_ms", period.to_ms);
   if (period.kind == UndoneEntry::Kind::awaited_period) value.boolean("awaited", true);
+  return value.json();
+}
+
+Status list_period(Cluster& cluster, const UndoneEntry& period) {
+  TRY(ensure_table(cluster, undone_topic));
   TableWriter writer(cluster, undone_topic);
-  writer.put(std::string(erased_period_prefix) + period.request, value.json());
+  writer.put(std::string(erased_period_prefix) + period.request, period_value(period));
   return writer.flush();
 }
 

@@ -29,6 +29,7 @@ struct UndoneEntry {
 };
 
 UndoneEntry parse_undone_entry(std::string_view key, std::string_view value);
+std::string period_value(const UndoneEntry& period);
 
 // Both may be repeated. The cluster knows all topics.
 Status list_void_results(Cluster& cluster, const std::string& topic, const ErasedPlaces& places);

@@ -71,7 +71,7 @@ class Erase(UnionTest):
         )
         self.assertEqual(json.loads(stored)['rows'], 1)
 
-    def test_the_list_names_a_sink_and_a_stopped_lake_fails_the_command(self):
+    def test_a_stopped_lake_or_sink_fails_the_command(self):
         world = self.world
         world.produce('climate', entries(['A', 'B']))
         sink = f'union_read = true\n[sink.db]\ntopics = ["climate"]\ndatabase = "sqlite:{self.folder}/sink.db"'
@@ -81,7 +81,7 @@ class Erase(UnionTest):
         lake.process.stop()
         done = world.run('erase', 'climate', '--where', 'card=A', '--wait', '1s', '--yes')
         self.assertEqual((done.returncode, 'the lake years has not finished' in done.stderr), (1, True), done.stderr)
-        self.assertRegex(done.stdout, r'(?s)need a step from you:.*the sink db has copied of climate: delete the rows')
+        self.assertIn('the sink db may still have rows of climate', done.stderr)
         self.assertEqual([event['n'] for event in self.consumed()], [1])
 
     def test_dead_letters_go_too_and_ordinary_readers_get_no_hash(self):
@@ -117,17 +117,60 @@ class Erase(UnionTest):
         self.assertIn('Removed 1 key from the list of devices', self.erase('--where', 'key=north/flat-2'))
         self.assertEqual((listed(), self.numbers()), (['north/flat-20'], [1]))
 
-    @pytest.mark.full
-    def test_a_repeated_request_hides_the_events_of_a_restored_log(self):
+    def erase_and_undo_after_a_backup(self):
+        """Returns the nightly backup. No watcher runs from then on, and the log no longer has the oldest event."""
+        world, nightly = self.world, self.folder / 'nightly'
+        nightly.mkdir()
+        (world.folder / 'etc/edgelog').mkdir(parents=True)
+        write_text(world.folder / 'etc/edgelog/backup.toml', f'folder = "{nightly}"\n')
+        world.add_user('bi', 'reader', '--topics', '*')
+        world.produce('climate', entries(['A', 'B']) + entries(['A'], 2, timestamp=int(time.time() * 1000) + 600_000))
+        world.import_file(write_text(self.folder / 'old.csv', 'time,device,n\n2024-03-01T10:00:00Z,old,7\n'), 'north', 'climate')
+        world.edgelog('backup', '--root', world.folder)
+        [backup] = nightly.iterdir()
+        world.watch.stop()
+        world.trim('climate', {0: 1})
+        [imported] = map(json.loads, world.edgelog('import', '--list', '--json').splitlines())
+        world.edgelog('import', '--undo', imported['id'], '--yes')
+        said = self.erase('--where', 'card=A', '--root', world.folder)
+        self.assertRegex(said, f'(?s)by themselves:.*The nightly backups in {nightly}.*: 8 days after .* so after 20')
+        return backup
+
+    def assert_restore_has_kept_both(self, said):
         world = self.world
-        world.produce('climate', entries(['A', 'B']))
-        backup = world.back_up()
-        self.erase('--where', 'card=A')
+        self.assertIn('1 later request and 1 undone import were kept, and readers skip 2 erased events', said)
+        self.assertEqual([event['n'] for event in self.consumed()], [1])
+        self.assertEqual(json.loads(world.edgelog('import', '--list', '--json'))['state'], 'undone')
+        self.assertEqual(len([one for one in self.consumed(REQUESTS) if 'conditions' in one]), 2)
+        self.assertNotIn('hash', world.run('consume', REQUESTS, EDGELOG_KAFKA_CONFIG=str(world.log.config('bi'))).stdout)
+
+    def test_a_new_machine_gets_later_erasures_from_beside_the_backup(self):
+        backup = self.erase_and_undo_after_a_backup()
+        self.assert_restore_has_kept_both(self.world.restore(backup))
+
+    def test_a_restore_in_place_keeps_the_erasures_of_the_log_that_it_replaces(self):
+        backup = self.erase_and_undo_after_a_backup().rename(self.folder / 'alone')
+        self.assert_restore_has_kept_both(self.world.restore(backup, '--yes', in_place=True))
+        self.assertRegex(self.erase('--where', 'card=A'), 'set aside in .*/replaced-20.*: delete that folder')
+
+    @pytest.mark.full
+    def test_a_restore_asks_if_the_erasures_are_damaged_and_they_can_be_repeated(self):
+        world = self.world
+        backup = self.erase_and_undo_after_a_backup()
         saved = write_text(self.folder / 'erasures.jsonl', world.edgelog('lake', 'erasures', '--json'))
-        world.restore(backup)
-        self.assertEqual([event['n'] for event in self.consumed()], [0, 1])
+        [stored] = backup.parent.glob('*-erasures')
+        stored.write_bytes(stored.read_bytes()[:-9])
+        refused = world.run('restore', backup, '--root', self.folder / 'new')
+        self.assertEqual((refused.returncode, 'Erased events come BACK' in refused.stderr), (2, True), refused.stderr)
+        self.assertIn('Erased data may be BACK', world.restore(backup, '--yes'))
+        self.assertEqual([event['n'] for event in self.consumed()], [0, 1, 2, 7])
         world.edgelog('lake', 'erasures', '--repeat', saved, '--yes')
-        until(lambda: [event['n'] for event in self.consumed()] == [1], self.consumed)
+        self.assertEqual([event['n'] for event in self.consumed()], [1])
+
+    def test_a_copy_of_a_topic_from_a_backup_lacks_what_was_erased_or_undone(self):
+        backup = self.erase_and_undo_after_a_backup()
+        self.world.edgelog('restore', backup, '--topic', 'climate', '--as', 'copy', '--yes')
+        self.assertEqual([event['n'] for event in self.consumed('copy')], [1, 2])  # A copy goes by the arrival time.
 
     @pytest.mark.full
     def test_a_request_of_an_earlier_version_deletes_no_late_row_but_hides_it(self):

@@ -4,11 +4,13 @@ import json
 import time
 
 import pytest
+from procs import write_text
 
 from tests.compat.secured import LOGS
 from tests.lake.union import Follower, Lake, World
 from tests.lake.union_test import DAY_MS, UnionTest, readings
 from tests.support.estate import BASE
+from tests.support.harness import until
 
 pytestmark = [pytest.mark.full, pytest.mark.again('apache_kafka', '--log', 'apache-kafka')]
 LAST_YEAR_MS = int(time.time() * 1000) - 400 * DAY_MS
@@ -68,6 +70,27 @@ class Move(UnionTest):
         self.world.trim('climate')
         self.assert_questions_find([1, 2, 3, 4, 10, 11, 12])
         self.point_lake_at(self.old).await_reason('has moved on to another cluster')
+
+    def test_mirrored_events_stay_erased_at_other_offsets_and_their_neighbours_stay(self):
+        def mirror(numbers, **more):
+            self.world.produce('climate', readings(numbers, timestamp=LAST_YEAR_MS, **more))
+
+        self.world.watch.stop()
+        self.old.produce('climate', readings([0, 1, 2], timestamp=LAST_YEAR_MS, partition=0))
+        self.old.import_file(
+            write_text(self.folder / 'old.csv', 'time,device,n\n2024-03-01T10:00:00Z,old,7\n'), 'north', 'climate'
+        )
+        undone = json.loads(self.old.edgelog('import', '--list', '--json'))['id']
+        self.old.edgelog('import', '--undo', undone, '--yes')
+        self.old.edgelog('erase', 'climate', '--where', 'n=1', '--yes')
+        mirror([1, 2])
+        mirror([7], headers={'edgelog.import': undone})
+        self.assertIn('Hid 2 erased or undone events', self.migrate())
+        self.assertEqual(self.numbers(), [2])
+        mirror([0, 1])
+        mirror([8], headers={'edgelog.import': undone})
+        self.world.watch.start()
+        until(lambda: self.numbers() == [0, 2], self.numbers)
 
     def test_a_lake_that_comes_too_early_waits_and_loses_nothing(self):
         self.lake.start()

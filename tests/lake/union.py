@@ -154,11 +154,14 @@ class World(Estate):
         self.edgelog('backup', self.folder / name, '--root', self.folder)
         return self.folder / name
 
-    def restore(self, backup: Path) -> None:
+    def restore(self, backup: Path, *flags: str, in_place: bool = False) -> str:
         self.log.stop()
-        shutil.rmtree(data := self.log.cluster.directory(0))
+        data = self.log.cluster.directory(0)
+        if not in_place:
+            shutil.rmtree(data)
+            shutil.rmtree(self.folder / 'etc', ignore_errors=True)
         done = subprocess.run(
-            [self.bin / 'edgelog', 'restore', backup, '--root', self.folder, '--data', data],
+            [self.bin / 'edgelog', 'restore', backup, '--root', self.folder, '--data', data, *flags],
             input='',
             capture_output=True,
             text=True,
@@ -166,6 +169,7 @@ class World(Estate):
         )
         assert done.returncode == 0, done.stderr
         self.start_log()
+        return done.stdout
 
     def start_log(self) -> None:
         self.log.start()

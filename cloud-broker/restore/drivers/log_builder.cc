@@ -138,14 +138,19 @@ Result<Inventory> LogBuilder::finish(const std::optional<Inventory>& replaced) {
     if (each->id().topic == wire::transaction_topic_id) TRY(fence_producers(*each));
   if (const broker::Topic* const table = inventory->controller.find(removal_.topic))
     TRY(append_tombstones(*store_->find({table->id, PartitionIndex{0}})));
+  TRY(last_step_(*store_, *inventory));
   const std::int64_t age_ms = std::max<std::int64_t>(0, machine_.wall.value() - heading_.at.value());
   const ProducerId given = std::max(inventory->next_producer_id, replaced ? replaced->next_producer_id : ProducerId{0});
   TRY(append_metadata(broker::ProducerIdsRecord{
       ProducerId{given.value() + producer_ids_skipped + age_ms * producer_ids_skipped_per_ms}}));
   for (const std::string& feature : inventory->controller.features()) TRY(store_->require_feature(feature));
   TRY(flush());
-  for (broker::Partition* const each : store_->all()) each->commit(each->end());
+  TRY(close());
+  return inventory;
+}
 
+Status LogBuilder::close() {
+  for (broker::Partition* const each : store_->all()) each->commit(each->end());
   Status closed = Ok{};
   TRY(await([&](const std::function<void()>& done) {
     store_->close([&closed, done](Status status) {
@@ -155,8 +160,7 @@ Result<Inventory> LogBuilder::finish(const std::optional<Inventory>& replaced) {
   }));
   TRY(std::move(closed));
   TRY(broker::cluster::ClockFile(machine_.disk).store_now(clock_at(heading_)));
-  TRY(broker::mark_as_restored(machine_.disk, heading_.at, rewind_));
-  return inventory;
+  return broker::mark_as_restored(machine_.disk, heading_.at, rewind_);
 }
 
 // A topic that was created while the cut was taken has no frames, and begins empty.

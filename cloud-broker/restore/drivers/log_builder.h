@@ -38,6 +38,9 @@ class LogBuilder {
   // finish() appends a tombstone for each key with this prefix, in the first partition of a compacted topic.
   void remove_keys(std::string topic, std::string prefix) { removal_ = {std::move(topic), std::move(prefix)}; }
   std::int64_t removed_keys() const { return removal_.count; }
+  // finish() calls it once every partition exists and has its new epoch. It may read the log, and append to it.
+  using LastStep = std::function<Status(broker::Store&, const Inventory&)>;
+  void before_closing(LastStep step) { last_step_ = std::move(step); }
   // Makes the directory durable. Its epochs and producer ids continue above those of `replaced`, if that is known.
   Result<Inventory> finish(const std::optional<Inventory>& replaced);
 
@@ -51,6 +54,7 @@ class LogBuilder {
   // Starts something, and runs the disk until it calls back.
   Status await(const std::function<void(std::function<void()>)>& start);
   Status flush();
+  Status close();
 
   const Heading heading_;
   const Machine machine_;
@@ -62,6 +66,7 @@ class LogBuilder {
   bool begun_ = false;  // that partition
   std::vector<broker::EncodedMetadata> last_records_;
   std::optional<broker::Rewind> rewind_;
+  LastStep last_step_ = [](broker::Store&, const Inventory&) { return Status(Ok{}); };
   struct {
     std::string topic, prefix;
     std::int64_t count = 0;

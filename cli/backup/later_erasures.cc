@@ -1,0 +1,215 @@
+#include "cli/backup/later_erasures.h"
+
+#include <fmt/core.h>
+
+#include "cli/erase/rights.h"
+#include "cloud-broker/access/records.h"
+#include "cloud-broker/server/internal_log.h"
+#include "common/io/process.h"
+#include "lake/requests/versions.h"
+#include "ops/adapters/terminal.h"
+#include "ops/erase/finder.h"
+#include "ops/kafka/undone.h"
+#include "ops/kafka/undone_entries.h"
+#include "ops/model/format.h"
+
+namespace edgelog::backup {
+namespace {
+
+namespace access = broker::access;
+
+// A login gets its Deny rule with the first erasure, which the backup may precede.
+Status deny_requests_to_readers(restore::LogBuilder& builder, const restore::Plan& plan) {
+  std::map<std::string, ops::UserChange> changes;  // by principal
+  for (const auto& [key, value] : plan.metadata.records) {
+    const auto record = access::decode(key, Bytes(value));
+    const auto* const rule = record ? std::get_if<access::AclRecord>(&*record) : nullptr;
+    if (rule == nullptr || rule->acl.principal == access::any_user) continue;
+    const access::Acl& acl = rule->acl;
+    changes[acl.principal].before.rights.insert(
+        {static_cast<ops::Resource>(acl.resource), acl.name, acl.pattern == access::Pattern::prefixed,
+         static_cast<ops::Operation>(acl.operation), acl.permission == access::Permission::allow, acl.host});
+  }
+  for (auto& [principal, change] : changes) {
+    ops::erasing::keep_requests_private(change);
+    if (change.added.empty()) continue;
+    auto [key, value] = access::encode(
+        access::AclRecord{{principal, access::Resource::topic, access::Pattern::literal, lake::erasures_topic,
+                           std::string(access::wildcard), access::Operation::read, access::Permission::deny}});
+    TRY(builder.add_metadata({std::move(key), std::move(value)}));
+  }
+  return Ok{};
+}
+
+std::optional<lake::Request> request_in(std::string_view topic, std::string_view key, std::string_view value) {
+  return topic == lake::erasures_topic ? lake::decode_request(key, value) : std::nullopt;
+}
+
+// The lake may be a restored one too, so queries wait until it has obeyed again.
+std::string value_after_restore(std::string_view topic, std::string_view key, const std::string& value) {
+  if (auto request = request_in(topic, key, value)) {
+    request->repeated = true;
+    return lake::encode(*request);
+  }
+  ops::UndoneEntry entry = topic == ops::undone_topic ? ops::parse_undone_entry(key, value) : ops::UndoneEntry{};
+  if (entry.kind != ops::UndoneEntry::Kind::period) return value;
+  entry.kind = ops::UndoneEntry::Kind::awaited_period;
+  return ops::period_value(entry);
+}
+
+// The new log, before it is closed.
+struct StagedLog {
+  broker::Store& store;
+  const broker::Controller& controller;
+  const restore::Plan& plan;
+
+  Status append(const std::string& topic, std::string_view key, std::string_view value) const {
+    const broker::Topic* const known = controller.find(topic);
+    if (known == nullptr) return Ok{};  // A log without edgelog.watch has no import to mark.
+    const auto copy = [](std::string_view text) { return Buffer(as_bytes(text).begin(), as_bytes(text).end()); };
+    const broker::LogRecord record{copy(key), copy(value)};
+    if (broker::InternalLog()
+            .append(*store.find({known->id, PartitionIndex{0}}), {&record, 1}, plan.heading.at)
+            .error == 0)
+      return Ok{};
+    return Error{Code::io, "cannot add the later erasures to " + topic};
+  }
+
+  // A request from after the backup covers every event in it, whatever that event's clock says.
+  std::vector<lake::Erasure> erasures_of(const std::vector<lake::Request>& requests) const {
+    std::vector<lake::Erasure> erasures;
+    erasures.reserve(requests.size());
+    for (const lake::Request& request : requests)
+      erasures.push_back({request, {.all_rows = request.made > plan.reaches, .arrived_by = request.made}});
+    return erasures;
+  }
+};
+
+Status search_batches(const std::string& topic, Bytes batches, ops::Range range, ops::erasing::Finder& finder) {
+  const ops::Reader::Visit visit = [&finder](const ops::EventView& record) {
+    finder.add(record);
+    return true;
+  };
+  while (const auto batch = record::next_batch(batches))
+    if (!record::parse_header(*batch)->control()) TRY(ops::Reader::unpack(topic, *batch, range, {}, visit));
+  return finder.judge_waiting();
+}
+
+Status search_partition(const std::string& topic, broker::Partition& partition, ops::erasing::Finder& finder) {
+  constexpr std::size_t read_bytes = 1 << 20;
+  const Offset end = partition.end();
+  for (Offset next = std::max(partition.log_start(), partition.local_start()); next < end;) {
+    const broker::ReadResult read = partition.read(next, read_bytes, true, end);
+    if (read.error != 0) return Error{Code::io, fmt::format("cannot search {} for erased events", topic)};
+    if (read.batches.empty()) break;
+    TRY(search_batches(topic, read.batches, {partition.id().index, next.value(), end.value()}, finder));
+    next = read.next;
+  }
+  return Ok{};
+}
+
+struct HiddenInTopic {
+  std::int64_t events = 0;
+  bool has_history = false;  // in the bucket, which was not searched
+};
+
+Result<HiddenInTopic> hide_in_topic(const StagedLog& log, const broker::Topic& topic,
+                                    const std::vector<lake::Request>& requests) {
+  HiddenInTopic hidden;
+  if (requests.empty() || !ops::may_have_erased_events(topic.name)) return hidden;
+  ops::erasing::Finder finder(ops::TakenBack(), topic.name, log.erasures_of(requests));
+  for (std::int32_t index = 0; index < topic.partitions; ++index) {
+    broker::Partition& partition = *log.store.find({topic.id, PartitionIndex{index}});
+    hidden.has_history |= partition.log_start() < partition.local_start();
+    TRY(search_partition(topic.name, partition, finder));
+  }
+  hidden.events = std::ssize(finder.found().shown);
+  for (const auto& [key, value] : ops::records_of_places(topic.name, finder.found().shown))
+    TRY(log.append(ops::undone_topic, key, value));
+  return hidden;
+}
+
+}  // namespace
+
+void LaterErasures::read_beside(const Path& backup, const std::string& cluster_id, const std::string& identity) {
+  auto loaded = load_erasure_records(erasures_file(real_path(backup).parent_path(), cluster_id), identity);
+  has_read_file_ = static_cast<bool>(loaded);
+  if (loaded) records_ = std::move(*loaded);
+  if (!loaded && loaded.error().code != Code::not_found) problem_ = loaded.error().what;
+}
+
+void LaterErasures::read_present(PresentLog& present) {
+  const auto read = read_erasure_records(present.store(), present.inventory().controller);
+  has_read_present_ = static_cast<bool>(read);
+  if (!read && !has_read_file_) problem_ = "the present log: " + read.error().what;
+  if (!read) return;
+  for (const auto& [name, value] : *read) records_[name] = value;
+}
+
+Status LaterErasures::add_topic(restore::LogBuilder& builder, const restore::Plan& plan,
+                                const std::string& name) const {
+  if (plan.metadata.controller.find(name) != nullptr) return Ok{};
+  Uuid id{};
+  store_big(id.data(), io::random_seed());
+  store_big(id.data() + sizeof(std::uint64_t), io::random_seed());
+  const auto decision = broker::Controller({}).create({name, 1, -1, {{"cleanup.policy", "compact"}}}, id);
+  ASSERT(decision.record);
+  return builder.add_metadata(broker::encode(*decision.record));
+}
+
+Status LaterErasures::add_to(restore::LogBuilder& builder, const restore::Plan& plan) {
+  std::erase_if(records_, [](const auto& record) { return record.second.empty(); });
+  if (records_.empty()) return Ok{};
+  for (const char* const name : {lake::erasures_topic, ops::undone_topic}) TRY(add_topic(builder, plan, name));
+  builder.before_closing([this, &plan](broker::Store& store, const Inventory& inventory) {
+    return add_records(store, inventory.controller, plan);
+  });
+  return deny_requests_to_readers(builder, plan);
+}
+
+Status LaterErasures::add_records(broker::Store& store, const broker::Controller& controller,
+                                  const restore::Plan& plan) {
+  const StagedLog log{store, controller, plan};
+  const auto restored = read_erasure_records(store, controller);
+  TRY(restored);
+  std::erase_if(records_, [&](const auto& record) { return restored->contains(record.first); });
+  std::vector<lake::Request> requests;
+  for (const auto& [name, value] : records_) {
+    const auto& [topic, key] = name;
+    TRY(log.append(topic, key, value_after_restore(topic, key, value)));
+    imports_ += static_cast<int>(topic == ops::undone_topic && !key.starts_with(ops::erased_places_prefix));
+    // A restore keeps each batch's producer, by which readers skip an undone import.
+    const auto request = request_in(topic, key, value);
+    if (request && request->version != lake::undo_version) requests.push_back(*request);
+  }
+  return hide_events(store, controller, plan, requests);
+}
+
+Status LaterErasures::hide_events(broker::Store& store, const broker::Controller& controller, const restore::Plan& plan,
+                                  const std::vector<lake::Request>& requests) {
+  const StagedLog log{store, controller, plan};
+  requests_ = std::ssize(requests);
+  for (const auto& [name, topic] : controller.topics()) {
+    const auto hidden = hide_in_topic(log, topic, ops::erasing::requests_for(name, requests));
+    TRY(hidden);
+    events_ += hidden->events;
+    has_unsearched_history_ |= hidden->has_history;
+  }
+  return Ok{};
+}
+
+std::vector<std::string> LaterErasures::report(const restore::Plan& plan) const {
+  if (!has_read_file_ && !has_read_present_)
+    return {fmt::format("Erased data may be BACK. Repeat each `edgelog erase` and `edgelog import --undo` since {}.",
+                        ops::local_time_text(plan.reaches.value()).substr(0, 19))};
+  if (requests_ + imports_ == 0) return {};
+  std::vector<std::string> lines{fmt::format(
+      "Erasures: {} and {} were kept, and readers skip {}. A restored lake deletes their rows when it runs again.",
+      ops::plural(requests_, "later request"), ops::plural(imports_, "undone import"),
+      ops::plural(events_, "erased event"))};
+  if (has_unsearched_history_)
+    lines.emplace_back("  Erased events in the bucket are shown until `edgelog watch` has searched it.");
+  return lines;
+}
+
+}  // namespace edgelog::backup
