@@ -20,11 +20,12 @@ struct HelpSection {
 };
 
 // A command stands in the first section that names it, or else in the last one.
-constexpr std::array<HelpSection, 9> help_sections{{
+constexpr std::array<HelpSection, 10> help_sections{{
     {"Every day", "status,flow,alert list,alert ack,site list,agent list,device list,consume,query"},
     {"Set up and back up", "setup,agent invite,user add,backup,restore"},
     {"A pipeline in one folder", "test,plan,apply,pull"},
-    {"Sites and their agents", "site,agent,fleet,losses,replay"},
+    {"Sites and their agents", "site,agent,fleet"},
+    {"Find losses, and correct the past", "losses,replay,erase"},
     {"Devices and alerts", "device,send,alert"},
     {"Topics and consumers", "topic,produce,import,group"},
     {"The lake", "lake"},

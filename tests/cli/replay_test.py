@@ -274,7 +274,7 @@ class Readers(Replays):
         self.await_events('edgelog.connect.dead-letters', 2)
         self.until(lambda: self.table_cards('doors') == ['C0'], 'the sink has committed')
         self.assertIn('rejected it again', self.replay('--sink', 'table', code=1)['reasons'][0]['reason'])
-        self.assertEqual(self.listed_letters(), 2)
+        self.assertEqual(self.listed_letters(), 4)  # Each attempt leaves its reason.
 
         self.sql("INSERT INTO cards VALUES ('C1'), ('C2')")
         self.assertEqual([run.wait(TIMEOUT) for run in [self.begin_replay(), self.begin_replay()]], [0, 0])

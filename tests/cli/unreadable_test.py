@@ -111,6 +111,7 @@ READERS_OF_STATE = [
     'device forget ams/hall --yes',
     'lake erasures --wait 1s',
     'site rebuild --dry-run',
+    'replay --dry-run',
     'backup {file} --root {root}',
 ]
 # These need the CA. Each must name the applied pipeline's topic, instead of taking it that none was applied.
