@@ -100,7 +100,10 @@ Result<ReplayOutcome> SiteReplay::write_events(const ReplayRequest& request) {
 Status SiteReplay::finish_open_request() {
   const std::vector<ReplayRequest>& requests = ledger_.requests().of(site_);
   if (requests.empty() || requests.back().id <= ledger_.mark_of(site_)) return Ok{};
-  const ReplayRequest request = requests.back();
+  return finish(ReplayRequest(requests.back()));  // Reading on may move the ledger's requests.
+}
+
+Status SiteReplay::finish(const ReplayRequest& request) {
   TRY(await_other_run(request));
   if (request.id <= ledger_.mark_of(site_)) return Ok{};
   const auto outcome = write_events(request);

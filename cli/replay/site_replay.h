@@ -19,6 +19,7 @@ class SiteReplay {
 
   const PlannedPlace* planned(const ReplayRequest& request, const ReplayPlace& place) const;
   Result<bool> is_open(const ReplayRequest& request);
+  Status finish(const ReplayRequest& request);
   Status await_other_run(const ReplayRequest& request);
   Result<EventsByTopic> map_again(const ReplayRequest& request, ReplayOutcome& outcome);
   Result<ReplayOutcome> write_events(const ReplayRequest& request);
