@@ -208,21 +208,27 @@ class QueryWait {
     return std::string(goal.awaits_lake ? "it waits for a lake to obey; repeat this command once that lake runs" : "");
   }
 
-  // No query hears of events that neither the log nor a lake has. One with tables needs the events themselves, to tell
-  // which results depend on them, and only the log keeps those.
+  // Only the events themselves tell which results of a query with tables, or without windows, depend on them.
+  StalePeriod beyond_log(const QueryProgress& progress, const std::string& topic, const Goal& goal,
+                         std::int64_t log_from) const {
+    StalePeriod stale;
+    if (!withdrawal_.import.empty()) {
+      if (progress.joins && progress.has_windows && log_from > withdrawal_.imported_ms) stale = {0, log_from};
+    } else if (progress.joins || !progress.has_windows) {
+      for (const ListedEntry& listed : goal.entries)
+        if (listed.entry.kind == UndoneEntry::Kind::period && listed.entry.topic == topic)
+          stale.add({listed.entry.from_ms, std::min(listed.entry.to_ms, log_from)});
+    }
+    return stale;
+  }
+
+  // No query hears of events that neither the log nor a lake has.
   Result<StalePeriod> beyond_reach(const AwaitedQuery& query, const std::string& topic, const Goal& goal) {
     const auto partitions = read_partitions(cluster_, topic);
     TRY(partitions);
     const std::int64_t log_from = log_complete_since_ms(cluster_, *partitions);
-    const bool needs_log = query.progress.joins || !query.progress.has_windows;
-    if (!withdrawal_.import.empty())
-      return query.progress.joins && query.progress.has_windows && log_from > withdrawal_.imported_ms
-                 ? StalePeriod{0, withdrawal_.imported_ms}
-                 : StalePeriod{};
-    StalePeriod stale;
-    for (const ListedEntry& listed : goal.entries)
-      if (needs_log && listed.entry.kind == UndoneEntry::Kind::period && listed.entry.topic == topic)
-        stale.add({listed.entry.from_ms, std::min(listed.entry.to_ms, log_from)});
+    StalePeriod stale = beyond_log(query.progress, topic, goal, log_from);
+    if (!withdrawal_.import.empty()) return stale;
     if (query.progress.began > log_from && lakes_.with_table(topic).empty()) return stale;
     const lake::Selection selection{.from_ms = std::max<std::int64_t>(withdrawal_.from_ms, 1),
                                     .to_ms = withdrawal_.to_ms};

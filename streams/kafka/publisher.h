@@ -31,6 +31,7 @@ class Publisher {
   Status send(const Outbox& outbox);
   Status commit(std::vector<Checkpoint> checkpoints);
   bool exactly_once() const { return transactions_.has_value(); }
+  rd_kafka_t* client() const { return writer_->handle(); }
   ResultMarks& marks() { return marks_; }
   const InputIds& input_ids() const { return input_ids_; }  // only with windows
   Replay& replay() { return replay_; }

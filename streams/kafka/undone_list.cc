@@ -10,15 +10,15 @@
 namespace edgelog::streams {
 namespace {
 
-constexpr Duration undone_interval = seconds(1);
+constexpr Duration undone_interval = seconds(1), undone_interval_after_error = seconds(10);
+constexpr int undone_wait_ms = 5'000;
 // Reading so many records in between is cheaper than another seek.
 constexpr std::int64_t place_gap_max = 10'000;
 
 // Asking for the topic by name would be a refusal in the audit trail while it is absent.
-Result<bool> is_topic_listed(KafkaReader& asker, std::string_view topic) {
-  constexpr int wait_ms = 10'000;
+Result<bool> is_topic_listed(rd_kafka_t* asker, std::string_view topic) {
   const rd_kafka_metadata_t* metadata = nullptr;
-  if (const auto error = rd_kafka_metadata(asker.handle(), 1, nullptr, &metadata, wait_ms))
+  if (const auto error = rd_kafka_metadata(asker, 1, nullptr, &metadata, undone_wait_ms))
     return Error{Code::timeout, std::string("list the topics: ") + rd_kafka_err2str(error)};
   const rdkafka::Owned<const rd_kafka_metadata_t> owner(metadata);
   return std::ranges::any_of(std::span(metadata->topics, static_cast<std::size_t>(metadata->topic_cnt)),
@@ -86,9 +86,9 @@ void UndoneList::take(const Record& record) {
 }
 
 // A client of its own for each task would cost threads and connections, so it has one only while it reads.
-Status UndoneList::read_if_grown(KafkaReader& asker, const std::atomic<bool>& stop) {
+Status UndoneList::read_if_grown(rd_kafka_t* asker, const std::atomic<bool>& stop) {
   const Place place{name, 0};
-  const auto ends = asker.offsets_at({place}, RD_KAFKA_OFFSET_END);
+  const auto ends = rdkafka::list_offsets(asker, {place}, RD_KAFKA_OFFSET_END, undone_wait_ms);
   TRY(ends);
   if (ends->at(place) == position()) return Ok{};
   const auto note = [this](const Record& record) -> Status {
@@ -100,7 +100,7 @@ Status UndoneList::read_if_grown(KafkaReader& asker, const std::atomic<bool>& st
   return read;
 }
 
-Status UndoneList::read_on(KafkaReader& asker, const std::atomic<bool>& stop) {
+Status UndoneList::read_on(rd_kafka_t* asker, const std::atomic<bool>& stop) {
   next_read_ = io::boottime_now() + undone_interval;
   if (!exists_) {
     const auto is_listed = is_topic_listed(asker, name);
@@ -113,9 +113,10 @@ Status UndoneList::read_on(KafkaReader& asker, const std::atomic<bool>& stop) {
   return read;
 }
 
-void UndoneList::follow(KafkaReader& asker, const std::atomic<bool>& stop) {
+void UndoneList::follow(rd_kafka_t* asker, const std::atomic<bool>& stop) {
   const Instant now = io::boottime_now();
-  if (now >= next_read_ && (exists_ || now.value() >= list_absent_until)) static_cast<void>(read_on(asker, stop));
+  if (now < next_read_ || (!exists_ && now.value() < list_absent_until)) return;
+  if (!read_on(asker, stop)) next_read_ = io::boottime_now() + undone_interval_after_error;
 }
 
 std::vector<UndoneList::Change> UndoneList::take_changes() {

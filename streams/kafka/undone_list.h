@@ -44,10 +44,10 @@ class UndoneList {
 
   UndoneList(const KafkaSettings& kafka, const Query& query) : query_(query), topic_(kafka, query, name) {}
 
-  // `asker` only looks for the list's end, and keeps its partitions.
-  Status read_on(KafkaReader& asker, const std::atomic<bool>& stop);
+  // `asker` only looks for the list's end. A client that is fetching would answer only after its fetch.
+  Status read_on(rd_kafka_t* asker, const std::atomic<bool>& stop);
   // The same, but once a second at most, and an error only postpones it.
-  void follow(KafkaReader& asker, const std::atomic<bool>& stop);
+  void follow(rd_kafka_t* asker, const std::atomic<bool>& stop);
   std::int64_t position() const { return topic_.position(); }
   // Those before position() that were not taken yet.
   std::vector<Change> take_changes();
@@ -63,7 +63,7 @@ class UndoneList {
  private:
   static constexpr const char* name = "edgelog.undone";
 
-  Status read_if_grown(KafkaReader& asker, const std::atomic<bool>& stop);
+  Status read_if_grown(rd_kafka_t* asker, const std::atomic<bool>& stop);
   void take(const Record& record);
   bool concerns(const std::string& topic) const;
 

@@ -95,7 +95,7 @@ Status keep_results(const Environment& environment, const Query& query, worker::
   if (!opened) return opened.error();
   KafkaReader& reader = **opened;
   UndoneList undone(environment.kafka, query);
-  TRY(undone.read_on(reader, stop));
+  TRY(undone.read_on(reader.handle(), stop));
   std::uint64_t generation = 0, outages = 0;
   std::int64_t erased_until = no_entry;
   while (!stop) {
@@ -106,7 +106,7 @@ Status keep_results(const Environment& environment, const Query& query, worker::
       continue;
     }
     const bool was_down = std::exchange(outages, reader.outages()) != reader.outages();
-    undone.follow(reader, stop);
+    undone.follow(reader.handle(), stop);
     const bool has_erased = update_erased_until(query, undone, erased_until);
     if (std::exchange(generation, reader.generation()) != reader.generation() || was_down || has_erased ||
         places->size() != reader.positions().size())

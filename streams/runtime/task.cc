@@ -35,7 +35,7 @@ std::string carried_names(const std::vector<ResultField>& columns) {
 }  // namespace
 
 Status Task::open_tables() {
-  TRY(undone_.read_on(*reader_, stop_));
+  TRY(undone_.read_on(reader_->handle(), stop_));
   for (std::size_t i = 0; i < query_.tables.size(); ++i)
     if (!query_.tables[i].topic.empty())
       TRY(tables_.emplace_back(query_.tables[i], select_->table(i), undone_)
@@ -157,7 +157,7 @@ Status Task::run(const Report& report) {
 
 // A correction that is under way may have read the records too.
 Status Task::follow_changes() {
-  if (feed_->problem().empty()) undone_.follow(*reader_, stop_);
+  if (feed_->problem().empty()) undone_.follow(publisher_->client(), stop_);
   const Ranges dirty = engine_->dirty();
   auto needs_restart = changes_->take_entries(*engine_);
   if (needs_restart && !*needs_restart && !corrector_->active()) needs_restart = replay_letters();

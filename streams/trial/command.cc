@@ -68,7 +68,7 @@ Status feed_from_log(const TrialOptions& options, const Query& query, Select& se
   const auto reader = open_reader(options.kafka, query);
   if (!reader) return reader.error();
   UndoneList undone(options.kafka, query);
-  TRY(undone.read_on(**reader, trial_stop));
+  TRY(undone.read_on((*reader)->handle(), trial_stop));
   TRY(fill_tables(options, query, select, undone));
   Millis since = io::wall_now().value() - to_millis(options.last);
   if (query.windows) since = query.windows.pane_of(since);
