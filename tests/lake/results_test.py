@@ -268,9 +268,14 @@ class Erasure(WithQueries):
         self.lake_command(worker, 'erase', 'last', '--where', 'person=p1', '--yes')
         later = int(time.time() * 1000) + 1
         self.badge(later, None, 'p1', 'p2')
+
+        def people(table):
+            """Once previous() has forgotten the erased result, the event without a person gives a row without one."""
+            return [row['person'] for row in self.rows(table) if row['person'] is not None]
+
         for table in ('named', 'last'):
-            self.world.wait(lambda table=table: self.total(table) > 0 and 'p2' in self.values(table, 'person'), 'the next card')
-            self.assertEqual(self.values(table, 'person'), ['p2'], table)
+            self.world.wait(lambda table=table: self.total(table) > 0 and 'p2' in people(table), 'the next card')
+            self.assertEqual(people(table), ['p2'], table)
 
     def test_a_period_spares_the_other_holders_of_a_card(self):
         self.world.create('doors', **UNLIMITED)

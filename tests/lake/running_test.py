@@ -74,6 +74,19 @@ class Years(harness.TestCase):
         marks = [('edgelog.again' in one['headers'], 'edgelog.alarm' in one['headers']) for one in queries.records('days')]
         self.assertEqual(marks, [(True, False)] * 5 + [(False, True)])
 
+    def test_an_erasure_corrects_windows_that_only_the_lake_has(self):
+        queries = self.queries
+        cards = (40, 1), (40, 7), (20, 7), (10, 1)
+        self.world.produce('climate', [timed('north/a', day(age), wh=1, card=card) for age, card in cards])
+        queries.add('days', *SUMS, 'window = "1d"')
+        queries.restart()
+        queries.await_results('days', 'wh', {('north/a', day(40)): 2, ('north/a', day(20)): 1, ('north/a', day(10)): 1})
+        self.expire()
+        said = self.world.run('erase', 'climate', '--where', 'card=7', '--yes').stdout
+        self.assertIn('The query days is up to date', said)
+        found = {place: fields['wh'] for place, fields in queries.results('days').items()}
+        self.assertEqual(found, {('north/a', day(40)): 1, ('north/a', day(10)): 1})
+
     @pytest.mark.full
     def test_records_that_expired_during_a_stop_count_and_a_correction_waits_for_the_lake(self):
         queries, fleet = self.queries, 'SELECT sum(wh) AS wh FROM climate'

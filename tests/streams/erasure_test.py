@@ -1,0 +1,186 @@
+"""Running queries obey `edgelog erase` and `edgelog import --undo`, and the commands say what they could not do."""
+
+import json
+import subprocess
+
+from tests.streams import live
+from tests.streams.buildings import DAY, HOUR
+from tests.streams.past_test import TODAY, Marked
+from tests.streams.stage import eventually, now
+
+CARD = 'from.t.card = "integer"'
+COUNTS = 'SELECT key, count(*) AS n FROM t GROUP BY key', CARD
+BILLS = 'SELECT tenant AS key, sum(price) AS n FROM t JOIN rooms ON room = t.key GROUP BY tenant', 'from.t = {}'
+DAYS = TODAY - 9 * DAY, TODAY - 3 * DAY
+
+
+class Erasures(live.TestCase):
+    def setUp(self):
+        super().setUp()
+        self.stage = self.open_stage(self.open_log())
+        self.stage.topic('t')
+
+    def enter(self, key: str, at: int, card: int) -> None:
+        self.stage.send('t', {'card': card}, at, key=key)
+        self.stage.flush()
+
+    def edgelog(self, *words: object, code: int = 0) -> subprocess.CompletedProcess[str]:
+        done = self.call('edgelog', *words, '--brokers', self.stage.brokers)
+        self.assertEqual(done.returncode, code, done.stdout + done.stderr)
+        return done
+
+    def erase(self, *flags: str, topic: str = 't', code: int = 0) -> str:
+        done = self.edgelog('erase', topic, '--where', 'card=7', '--yes', *flags, code=code)
+        return done.stdout + done.stderr
+
+    def shown(self, topic: str) -> list[tuple[str, dict]]:
+        return [
+            (one['key'], one['value']) for one in map(json.loads, self.edgelog('consume', topic, '--json').stdout.splitlines())
+        ]
+
+    def reprice(self, price: int) -> None:
+        (self.stage.dir / 'new').write_text(
+            f'room,tenant,price\nams/1,Alder,{price}\nams/2,Birch,{price}\nams/old,Cedar,{price}\n'
+        )
+        (self.stage.dir / 'new').rename(self.stage.dir / 'rooms.csv')
+
+    def start_bills(self) -> tuple[Marked, dict]:
+        """Two tenants have bills at a price of 10, and then the price becomes 20."""
+        self.stage.query('bills', *BILLS, 'window = "1d"', 'tables.rooms = "rooms.csv"')
+        self.reprice(10)
+        for at in DAYS:
+            self.enter('ams/1', at, 1)
+            self.enter('ams/2', at + 1, 2)
+        self.enter('ams/1', DAYS[0] + 2, 7)
+        self.instance = self.stage.start()
+        found = Marked(self.stage, 'bills')
+        wanted = {(tenant, at): 10 for tenant in ('Alder', 'Birch') for at in DAYS} | {('Alder', DAYS[0]): 20}
+        eventually(found.sums, wanted)
+        self.instance.stop()
+        self.reprice(30)
+        self.instance.start()
+        return found, wanted
+
+    def test_windows_are_corrected_down_a_chain_without_alarms_and_once(self):
+        stage = self.stage
+        stage.query('hours', *COUNTS, 'window = "1h"', 'wait = "0"')
+        sums = 'SELECT key, sum(n) AS n FROM hours GROUP BY key', 'from.hours.n = "integer"'
+        stage.query('days', *sums, 'window = "1d"', 'alarm = "Used"', 'start = "earliest"')
+        stage.query('total', *COUNTS, 'window = "1200mo"', 'early = "100ms"', 'alarm = "Used"', 'start = "earliest"')
+        stage.query('doors', 'SELECT key, 1 AS n FROM t', CARD)
+        stage.query('copied', 'SELECT key, sum(n) AS n FROM doors GROUP BY key', 'from.doors.n = "integer"', 'window = "1d"')
+        stage.query('cards', 'SELECT card AS key, count(*) AS n FROM t GROUP BY card', CARD, 'window = "1d"', 'keep = "30d"')
+        for at in DAYS:
+            self.enter('ams/1', at, 1)
+            self.enter('ams/1', at + HOUR, 7)
+        self.enter('ams/2', DAYS[1] + HOUR, 2)
+        instance = stage.start()
+        days, total, copied = (Marked(stage, name) for name in ('days', 'total', 'copied'))
+
+        def kept() -> set[str]:
+            return {one['key'] for one in instance.json('/results/cards').get('results', [])}
+
+        wanted = {('ams/1', at): 2 for at in DAYS} | {('ams/2', DAYS[1]): 1}
+        totals = {('ams/1', 0): 4, ('ams/2', 0): 1}
+        eventually(lambda: (days.sums(), copied.sums(), total.sums(), kept()), (wanted, wanted, totals, {'1', '2', '7'}))
+        before = len(days.marks), len(total.marks)
+
+        for _ in range(2):
+            said = self.erase()
+            for name in ('hours', 'days', 'total', 'doors', 'copied', 'cards'):
+                self.assertIn(f'The query {name} is up to date', said)
+            wanted = dict.fromkeys(wanted, 1)
+            self.assertEqual((days.sums(), copied.sums(), total.sums()), (wanted, wanted, totals | {('ams/1', 0): 2}))
+            self.assertEqual(days.marks[before[0] :] + total.marks[before[1] :], [{'edgelog.again'}] * 3)
+            self.assertEqual({key for key, _ in self.shown('cards')}, {'1', '2'})
+            self.assertEqual(sorted(key for key, _ in self.shown('doors')), ['ams/1', 'ams/1', 'ams/2'])
+        eventually(kept, {'1', '2'})
+
+        instance.kill()
+        instance.start()
+        self.enter('ams/1', DAYS[0] + HOUR, 3)
+        eventually(days.sums, wanted | {('ams/1', DAYS[0]): 2})
+
+    def test_a_result_that_names_the_person_is_not_repeated_by_its_retraction(self):
+        self.stage.query('cards', 'SELECT card AS key, card, count(*) AS n FROM t GROUP BY card', CARD, 'window = "1d"')
+        self.enter('ams/1', DAYS[0], 1)
+        self.enter('ams/1', DAYS[0] + 1, 7)
+        instance, found = self.stage.start(), self.stage.results('cards')
+        eventually(lambda: found.values('card'), [1, 7])
+        instance.stop()
+        self.assertIn('no edgelog-streams runs it', self.erase('--wait', '1s', code=1))
+        instance.start().await_ready()
+        self.assertIn('The query cards is up to date', self.erase())
+        self.assertEqual(len(found.all()), 2)
+
+    def test_an_erasure_reprices_only_the_results_that_depend_on_it(self):
+        found, wanted = self.start_bills()
+        self.erase()
+        self.assertEqual(found.sums(), wanted | {('Alder', DAYS[0]): 30})
+
+    def test_an_undone_import_reprices_only_its_own_results_and_leaves_no_copies(self):
+        self.stage.query('doors', 'SELECT key, 1 AS n FROM t', 'from.t = {}')
+        found, wanted = self.start_bills()
+        file = self.folder / 'old.json'
+        file.write_text(''.join(json.dumps({'time': at, 'device': 'old', 'card': 5}) + '\n' for at in DAYS))
+        words = 'import', file, '--site', 'ams', '--topic', 't', '--yes'
+        self.edgelog(*words)
+        eventually(found.sums, wanted | {('Cedar', at): 30 for at in DAYS})
+        eventually(lambda: len(self.shown('doors')), 7)
+        self.edgelog(*words, '--undo')
+        eventually(found.sums, wanted)
+        self.assertEqual(len(self.shown('doors')), 5)
+
+    def test_a_window_that_has_lost_records_keeps_its_result_and_is_reported(self):
+        self.stage.query('days', *COUNTS, 'window = "1d"')
+        for at, card in ((DAYS[0], 1), (DAYS[0] + 1, 2), (DAYS[0] + 2, 7), (DAYS[1], 1), (DAYS[1] + 1, 7)):
+            self.enter('ams/1', at, card)
+        self.stage.start()
+        found = Marked(self.stage, 'days')
+        eventually(found.sums, {('ams/1', DAYS[0]): 3, ('ams/1', DAYS[1]): 2})
+        self.stage.delete_records('t', 1)
+        self.assertRegex(self.erase(), 'query days in days .*cannot be computed again: .*delete the topic days')
+        self.assertEqual(found.sums(), {('ams/1', DAYS[0]): 3, ('ams/1', DAYS[1]): 1})
+
+    def test_tables_and_previous_forget_the_person(self):
+        stage = self.stage
+        stage.topic('people', **{'cleanup.policy': 'compact'})
+        table = 'tables.people = { topic = "people", fields = { card = "integer", name = "text" } }'
+        stage.query('names', 'SELECT name AS n FROM t LEFT JOIN people USING (card)', CARD, table)
+        stage.query('visits', "SELECT card AS key, card, coalesce(previous(card, 'n'), 0) + 1 AS n FROM t", CARD)
+        stage.send('people', {'card': 7, 'name': 'Ada'}, key='7')
+        for card in (7, 1):
+            self.enter('ams/1', now(), card)
+        stage.start()
+        names, visits = stage.results('names'), stage.results('visits')
+        eventually(lambda: (len(names.all()), len(visits.all())), (2, 2))
+        said = self.erase(topic='t,people')
+        for name in ('names', 'visits'):
+            self.assertRegex(said, f'query {name} in {name} .*cannot be computed again')
+        for card in (7, 1):
+            self.enter('ams/1', now() + 1, card)
+        eventually(lambda: [value['n'] for _, value in names.all()], ['Ada', None, None, None])
+        eventually(lambda: [(key, value['n']) for key, value in visits.all()[2:]], [('7', 1), ('1', 2)])
+
+    def test_kills_in_the_middle_lose_and_repeat_nothing(self):
+        stage, hours = self.stage, range(DAYS[0], DAYS[0] + 150 * HOUR, HOUR)
+        stage.query('hours', *COUNTS, 'window = "1h"')
+        for at in hours:
+            for second in range(100):
+                stage.send('t', {'card': second % 10}, at + second * 1000, key=f'ams/{second // 50}')
+        instance, found = stage.start(), Marked(stage, 'hours')
+        places = [(f'ams/{door}', at) for door in (0, 1) for at in hours]
+        eventually(found.sums, dict.fromkeys(places, 50))
+        instance.stop()
+        self.erase('--wait', '0s', code=1)
+        for kills in (1, 2):
+            instance.start()
+            eventually(
+                lambda kills=kills: (
+                    instance.log.read_text().count('reading the log again') >= kills or len(found.all()) > len(places)
+                )
+            )
+            instance.kill()
+        instance.start().await_ready()
+        self.assertIn('The query hours is up to date', self.erase())
+        self.assertEqual(found.sums(), dict.fromkeys(places, 45))
