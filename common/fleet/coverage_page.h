@@ -70,7 +70,7 @@ struct PageKey {
 std::string key_of(const PageKey& key);
 std::optional<PageKey> parse_page_key(std::string_view key);
 
-// A new box that has not reported yet, and has gone offline without being drained.
+// A new box that has not reported yet, and has gone offline with a backlog.
 struct UnreportedBox {
   std::string id;  // Empty: there is none.
   std::int64_t backlog = 0;
@@ -82,7 +82,6 @@ struct PageRecord {
   WallMillis until;
   std::optional<CoveragePage> page = {};
   std::int64_t backlog = 0;   // of an agent that has gone offline
-  bool drained = false;       // It has stopped in order, without a backlog.
   std::string sole_box = {};  // the only box that has run under this name, while it has reported no page
   UnreportedBox unreported = {};
   bool operator==(const PageRecord&) const = default;

@@ -7,7 +7,6 @@
 //   edgelog/1/up/<shard>/<agent>/<topic>    agent    one record batch; user property "p" = partition
 //   edgelog/1/look/<shard>/<agent>/<topic>  agent    LookRequest
 //   edgelog/1/ack/<agent>                   gateway  Answers
-//   edgelog/1/topics            (retained)  gateway  TopicList
 //   edgelog/1/hb/<agent>                    agent    Heartbeat
 //   edgelog/1/state/<agent>     (retained)  agent    "online" / "offline" (its will)
 #include <cstdint>

@@ -105,7 +105,7 @@ Buffer encode(const SiteList&);
 // False: another message, or not well-formed.
 bool decode(Bytes, SiteList&);
 bool is_call(Bytes payload);
-// The same as a broadcast would say it, with the other partitions unknown.
+// As the agent's core takes it, with the other partitions unknown.
 TopicList as_topic_list(const SiteList&);
 
 }  // namespace edgelog::uplink
