@@ -25,7 +25,9 @@ foreach(kind edge refill commands broker cluster transactions tiered groups rest
 endforeach()
 # In this one, a broker's restart is still due when the world decides that it stays dead.
 add_test(NAME sim.cluster.late_restart COMMAND edgelog-sim cluster --seed 730664468)
-set_tests_properties(sim.cluster.late_restart PROPERTIES LABELS seeds TIMEOUT 3600)
+# In this one, when built with clang, a paused leader wakes, commits expired batches and deletes them in one turn.
+add_test(NAME sim.tiered.woken_leader COMMAND edgelog-sim tiered --seed 102832622)
+set_tests_properties(sim.cluster.late_restart sim.tiered.woken_leader PROPERTIES LABELS seeds TIMEOUT 3600)
 
 # The runner, with seeds that fail, crash or never end.
 add_executable(test_sim_runner)

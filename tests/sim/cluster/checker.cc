@@ -26,35 +26,43 @@ void Checker::observe(Node& node) {
       continue;
     }
     look_at_leader(node, *partition);
-    Offset& seen = node.seen.try_emplace(partition->id(), partition->local_start()).first->second;
-    if (partition->committed() < seen) seen = partition->local_start();  // the copy was deleted, and comes again
-    seen = std::max(seen, partition->local_start());                     // others have shown what is not here
-    // Each replica compacts by itself, so from then on their batches differ.
-    Log& log = logs_[partition->id()];
-    if (partition->settings().tiered) log.retention_ms = partition->settings().retention_ms;
-    log.compacted = log.compacted || (partition->settings().cleanup_compact && partition->segment_count() > 1);
-    if (log.compacted) {
-      seen = partition->committed();
-      log.end = std::max(log.end, seen);
-      continue;
-    }
-    while (seen < partition->committed() && failure.empty()) {
-      const auto read = partition->read(seen, 1 << 20, true, partition->committed());
-      if (!partition->damage().empty()) break;  // a bit had flipped
-      // After a start only what was deleted may be known to be committed, and that may end within a batch.
-      const auto after = log.batches.upper_bound(seen);
-      if (read.batches.empty() && after != log.batches.begin() &&
-          std::prev(after)->second.next > partition->committed())
-        break;
-      if (!expect(read.error == 0 && !read.batches.empty(), Check::prefixes, [&] {
-            return fmt::format("broker {} cannot read {} at {} of {}: error {} {}", node.id().value(),
-                               name_of(partition->id()), seen.value(), partition->committed().value(), read.error,
-                               partition->damage());
-          }))
-        return;
-      take(node, partition->id(), read.batches);
-      seen = read.next;
-    }
+    read_log(node, *partition);
+  }
+}
+
+void Checker::read_logs(Node& node) {
+  for (Partition* const partition : node.shard().store().all())
+    if (partition->damage().empty()) read_log(node, *partition);
+}
+
+void Checker::read_log(Node& node, Partition& partition) {
+  Offset& seen = node.seen.try_emplace(partition.id(), partition.local_start()).first->second;
+  if (partition.committed() < seen) seen = partition.local_start();  // the copy was deleted, and comes again
+  seen = std::max(seen, partition.local_start());                    // others have shown what is not here
+  // Each replica compacts by itself, so from then on their batches differ.
+  Log& log = logs_[partition.id()];
+  if (partition.settings().tiered) log.retention_ms = partition.settings().retention_ms;
+  log.compacted = log.compacted || (partition.settings().cleanup_compact && partition.segment_count() > 1);
+  if (log.compacted) {
+    seen = partition.committed();
+    log.end = std::max(log.end, seen);
+    return;
+  }
+  while (seen < partition.committed() && failure.empty()) {
+    const auto read = partition.read(seen, 1 << 20, true, partition.committed());
+    if (!partition.damage().empty()) break;  // a bit had flipped
+    // After a start only what was deleted may be known to be committed, and that may end within a batch.
+    const auto after = log.batches.upper_bound(seen);
+    if (read.batches.empty() && after != log.batches.begin() && std::prev(after)->second.next > partition.committed())
+      break;
+    if (!expect(read.error == 0 && !read.batches.empty(), Check::prefixes, [&] {
+          return fmt::format("broker {} cannot read {} at {} of {}: error {} {}", node.id().value(),
+                             name_of(partition.id()), seen.value(), partition.committed().value(), read.error,
+                             partition.damage());
+        }))
+      return;
+    take(node, partition.id(), read.batches);
+    seen = read.next;
   }
 }
 

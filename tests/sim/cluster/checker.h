@@ -87,6 +87,8 @@ class Checker {
   };
 
   void observe(Node& node);
+  // A leader that wakes from a pause can commit expired batches and delete them before its turn ends.
+  void read_logs(Node& node);
   std::function<void(Node&)> elected;  // told of each leader once
   // Up to where some replica took it for committed.
   Offset committed(const PartitionId& partition) const;
@@ -133,6 +135,7 @@ class Checker {
   void take(const Node& node, const PartitionId& partition, Bytes run);
   Offset committed_before(const PartitionId& partition, LeaderEpoch epoch) const;
   void look_at_leader(Node& node, const edgelog::broker::Partition& partition);
+  void read_log(Node& node, edgelog::broker::Partition& partition);
 
   std::map<PartitionId, Log> logs_;
   std::map<std::pair<PartitionId, LeaderEpoch>, Elected> leaders_;

@@ -155,6 +155,7 @@ void Node::start() {
   clock_.emplace(clock_file_, shard::cluster::ClockGuard::Mode::cluster);
   make_cluster();
   alarm_ = std::make_unique<SimTimer>(events_, net_, machine_, [this] {
+    if (!dying_ && shard_->store().deadline() <= events_.now()) told_.sweeps(*this);
     shard_->wake(at());
     turn_soon();
   });

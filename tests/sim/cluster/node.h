@@ -60,6 +60,7 @@ class Node {
     std::function<void(Node&)> ended;   // its process, for whatever reason
     std::function<void(const std::string&)> failed;
     std::function<void(const std::string&)> say;
+    std::function<void(Node&)> sweeps = [](Node&) {};  // before its store's timer, which may run retention
   };
   Node(int machine, Events& events, Net& net, Prng& random, Told told);
 

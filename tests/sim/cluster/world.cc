@@ -27,7 +27,8 @@ World::World(std::uint64_t seed, Trace& trace)
                                           [this](const std::string& why) {
                                             if (checker_.failure.empty()) checker_.failure = why;
                                           },
-                                          [this](const std::string& what) { say("{}", what); }});
+                                          [this](const std::string& what) { say("{}", what); },
+                                          [this](Node& node) { checker_.read_logs(node); }});
   }
   draw_weather();
 }
