@@ -15,6 +15,7 @@ QUICK = (
     'a_source_keeps_every_value',
     'rows_stay_complete_while_the_owner_alters_the_table',
     'a_source_sees_what_the_owner_sees',
+    'an_erasure_takes_only_the_named_rows',
 )
 
 

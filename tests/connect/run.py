@@ -21,6 +21,7 @@ from procs import has_librdkafka, raise_when_stopped, say
 
 from tests.connect import (
     changes,
+    erasures,
     event_times,
     house,
     java_worker,
@@ -32,6 +33,7 @@ from tests.connect import (
     neighbours,
     owners,
     refusals,
+    replays,
     results,
     sink_tables,
     sink_values,
@@ -64,6 +66,8 @@ SCENARIOS = [
     *kills.ALL,
     *event_times.ALL,
     *owners.ALL,
+    *erasures.ALL,
+    *replays.ALL,
     *mysql_habits.ALL,
     *mysql_access.ALL,
     *mysql_limits.ALL,

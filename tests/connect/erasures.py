@@ -1,0 +1,193 @@
+"""Sinks obey `edgelog erase` and `edgelog import --undo`, and lose nobody else's row."""
+
+import json
+import sqlite3
+import time
+from contextlib import closing
+from pathlib import Path
+from typing import Any
+
+from procs import write_text
+
+from tests.connect.databases import Database, T
+from tests.connect.sinks import sink
+from tests.connect.webhooks import hook
+from tests.connect.world import Connectors
+
+CARD = 'Zq-4711'
+EARLIER_MS = int(time.time() * 1000) - 3_600_000
+
+
+class SqliteFile:
+    """As much of a Database as these scenarios need."""
+
+    def __init__(self, path: Path) -> None:
+        self.path, self.url = path, f'sqlite:{path}'
+
+    def connect(self) -> Any:
+        return sqlite3.connect(self.path, timeout=30, isolation_level=None)
+
+    def sql(self, text: str) -> list[list[str]]:
+        with closing(self.connect()) as file:
+            return [[str(cell) for cell in row] for row in file.execute(text)]
+
+    def pick(self, postgres: T, _mysql: object, /) -> T:
+        return postgres
+
+    def tables(self) -> list[str]:
+        return [name for (name,) in self.sql("SELECT name FROM sqlite_schema WHERE type = 'table'")] if self.path.exists() else []
+
+
+def numbers(database: Database, table: str) -> list[int]:
+    """The column n. A new table has neither that column nor rows."""
+    if table not in database.tables() or database.sql(f'SELECT count(*) FROM {table}') == [['0']]:
+        return []
+    return sorted(int(float(n)) for (n,) in database.sql(f'SELECT n FROM {table}'))
+
+
+def entry(n: int, card: object, key: str = 'ams/hall', at: int = EARLIER_MS, **fields: object) -> dict[str, object]:
+    return {'key': key, 'value': json.dumps({'n': n, 'card': card, **fields}), 'timestamp': at}
+
+
+def erase(world: Connectors, *words: str, code: int = 0) -> str:
+    done = world.run('erase', *words, '--yes', code=code)
+    return done.stdout + done.stderr
+
+
+def an_erasure_takes_only_the_named_rows(world: Connectors, database: Database) -> None:
+    """By a text, a number, a misfit, a path, a key and a period; then late events, a new sink and the next holder."""
+    world.create('doors', 2)
+    world.produce('doors', [entry(n, f'c{n}', f'ams/door{n}', pin=n) for n in range(5)])
+    database.sql('CREATE TABLE owned (key text, n int, misfits text)')
+    sinks = sink(database, 'doors', 'doors') + sink(database, 'doors', 'last', table='lasts', rows='latest')
+    worker = world.worker(sinks + sink(database, 'doors', 'owned', table='owned', add_columns=False)).start()
+    world.expect(lambda: numbers(database, 'doors'), [0, 1, 2, 3, 4])
+    world.produce(
+        'doors',
+        [
+            entry(10, CARD, 'ams/front'),
+            entry(11, CARD.lower(), 'ams/back', note=CARD),
+            entry(12, 'x', 'ams/side', pin=1234567890123.5),
+            entry(13, 'x', 'ams/gate', pin='none'),
+            entry(14, 'x', 'ams/roof', guest={'mail': 'ada@example.org'}),
+            entry(15, 'x', 'ams/flat-2'),
+            entry(16, 'x', 'ams/flat-2', EARLIER_MS + 1_800_000),
+            entry(17, 'x', 'ams/flat-20', guest={'host': 'ada@example.org'}),
+        ],
+    )
+    world.expect(lambda: [len(numbers(database, table)) for table in ('doors', 'lasts', 'owned')], [13, 12, 13])
+
+    said = erase(world, 'doors', '--where', f'card={CARD}')
+    assert 'Erased 1 row from table doors of the sink doors.' in said and 'from table lasts of the sink last.' in said, said
+    assert 'delete the rows in table owned, which the sink has not created' in said and "database's files" in said, said
+    assert 10 not in numbers(database, 'doors') + numbers(database, 'lasts')
+    until = time.strftime('%Y-%m-%dT%H:%M:%SZ', time.gmtime(EARLIER_MS // 1000 + 60))
+    for where in (['pin=1234567890123.5'], ['pin=none'], ['guest.mail=ada@example.org'], ['key=ams/flat-2', '--to', until]):
+        erase(world, 'doors', '--where', *where)
+    kept = [0, 1, 2, 3, 4, 11, 16, 17]
+    assert 'from table' not in erase(world, 'doors', '--where', f'card={CARD}')
+    assert [numbers(database, 'doors'), numbers(database, 'lasts'), len(numbers(database, 'owned'))] == [kept, kept, 13]
+
+    # The second would be a dead letter, since it has no key.
+    late = [entry(20, CARD, 'ams/front'), {**entry(21, CARD), 'key': None}]
+    world.produce('doors', [*late, entry(22, CARD, 'ams/hall', int(time.time() * 1000))], 0)
+    with hook([]) as server:
+        webhook = f'[sink.hook]\ntopics = ["doors"]\nurl = "http://127.0.0.1:{server.server_port}/"\n'
+        world.worker(sink(database, 'doors', 'anew', table='anew') + webhook).start()
+        world.expect(lambda: sorted(json.loads(body)['n'] for body, _ in server.accepted), [*kept, 22])
+    for table in ('doors', 'lasts', 'anew'):
+        world.expect(lambda table=table: numbers(database, table), [*kept, 22])
+    world.expect(lambda: numbers(database, 'owned')[13:], [22])
+    assert worker.metric('dead_letters_total', 'last') == 0
+
+
+def is_searching(world: Connectors) -> bool:
+    reports = {key: value for key, value, _ in world.read('edgelog.workers') if key.startswith('obeyed/')}
+    return any(report['busy'] or report['problem'] for report in map(json.loads, reports.values()))
+
+
+def a_sink_that_is_killed_while_it_erases_finishes_later(world: Connectors, database: Database) -> None:
+    """The owner's lock holds the deletion up until the kill. The next holder's row is there before the sink returns."""
+    world.create('doors')
+    world.produce('doors', [entry(n, CARD if n % 3 == 0 else f'c{n}', at=EARLIER_MS + n) for n in range(4500)])
+    worker = world.worker(sink(database, 'doors', 'doors')).start()
+    world.expect(lambda: len(numbers(database, 'doors')), 4500)
+    world.wait(lambda: world.rows('group', 'describe', 'connect-doors')[0]['lag'] == 0, 'the sink has committed')
+    with closing(database.connect()) as owner:
+        owner.cursor().execute('BEGIN')
+        owner.cursor().execute('UPDATE doors SET n = n WHERE n = 3000')
+        assert 'the sink doors may still have rows' in erase(world, 'doors', '--where', f'card={CARD}', '--wait', '1s', code=1)
+        world.wait(lambda: is_searching(world), 'the sink has begun')
+        worker.process.kill()
+    world.produce('doors', [entry(4500, CARD, at=int(time.time() * 1000))])
+    worker.start()
+    kept = [n for n in range(4501) if n % 3 or n == 4500]
+    world.expect(lambda: numbers(database, 'doors'), kept)
+
+    # A restored database has the rows again, and no note of the request.
+    worker.process.kill()
+    database.sql('UPDATE doors SET card = (SELECT card FROM (SELECT card FROM doors WHERE n = 4500) one) WHERE n = 1')
+    database.sql("DELETE FROM edgelog_offsets WHERE topic LIKE 'erased/%'")
+    worker.start()
+    world.expect(lambda: numbers(database, 'doors'), kept[1:])
+
+
+def an_undone_import_leaves_the_table(world: Connectors, database: Database) -> None:
+    world.create('energy')
+    world.produce('energy', [('ams/meter', {'n': 0})])
+    world.worker(sink(database, 'energy', 'energy')).start()
+    imports = []
+    for first in (1, 3):
+        rows = [json.dumps({'time': 1_122_163_200 + 3600 * n, 'device': 'meter', 'n': n}) + '\n' for n in (first, first + 1)]
+        file = write_text(world.folder / f'{first}.json', ''.join(rows))
+        imports.append(['import', file, '--site', 'ams', '--topic', 'energy'])
+        world.run(*imports[-1], '--yes')
+    world.expect(lambda: numbers(database, 'energy'), [0, 1, 2, 3, 4])
+    for _ in range(2):
+        assert 'Erased 2 rows from table energy' in world.run(*imports[0], '--undo', '--yes').stdout
+        assert numbers(database, 'energy') == [0, 3, 4]
+    world.worker(sink(database, 'energy', 'anew', table='anew')).start()
+    world.expect(lambda: numbers(database, 'anew'), [0, 3, 4])
+
+
+def a_shared_table_loses_a_row_only_once_each_topic_names_it(world: Connectors, database: Database) -> None:
+    """Two sinks write it, and a row does not say which one did."""
+    for n, topic in enumerate(('doors', 'gates')):
+        world.create(topic)
+        world.produce(topic, [entry(n, CARD), entry(n + 2, 'x')])
+        world.worker(sink(database, topic, topic, table='entries')).start()
+        world.expect(lambda: len(numbers(database, 'entries')), 2 * n + 2)
+    assert '2 rows in table entries of the sink doors that may come from gates' in erase(
+        world, 'doors', '--where', f'card={CARD}'
+    )
+    assert numbers(database, 'entries') == [0, 1, 2, 3]
+    erase(world, 'gates', '--where', f'card={CARD}')
+    assert numbers(database, 'entries') == [2, 3]
+
+
+def a_result_leaves_its_table_and_its_window_stays(world: Connectors, database: Database) -> None:
+    """A later correction has the card in its first row, which must still replace the window's earlier rows."""
+
+    def window(*rows: tuple[int, str]) -> None:
+        for row, (n, card) in enumerate(rows):
+            value = json.dumps({'window_start_ms': EARLIER_MS, 'n': n, 'card': card}, separators=(',', ':'))
+            headers = {'edgelog.query': 'visits', 'edgelog.row': str(row)}
+            world.produce('visits', [{'key': 'ams', 'value': value, 'timestamp': EARLIER_MS}], 0, headers)
+
+    world.create('visits')
+    window((1, CARD), (2, 'x'))
+    world.worker(sink(database, 'visits', 'visits')).start()
+    world.expect(lambda: numbers(database, 'visits'), [1, 2])
+    erase(world, 'visits', '--where', f'card={CARD}')
+    assert numbers(database, 'visits') == [2]
+    window((3, CARD), (4, 'x'))
+    world.expect(lambda: numbers(database, 'visits'), [4])
+
+
+ALL = [
+    an_erasure_takes_only_the_named_rows,
+    a_sink_that_is_killed_while_it_erases_finishes_later,
+    an_undone_import_leaves_the_table,
+    a_shared_table_loses_a_row_only_once_each_topic_names_it,
+    a_result_leaves_its_table_and_its_window_stays,
+]

@@ -1,0 +1,34 @@
+"""The scenarios of erasures.py and replays.py on SQLite, and the bytes of its file."""
+
+from collections.abc import Callable, Iterator
+
+import pytest
+
+from tests.connect import erasures, replays
+from tests.connect.erasures import CARD, SqliteFile, entry, erase, numbers
+from tests.connect.sinks import sink
+from tests.connect.world import Connectors
+from tests.support import harness
+
+
+@pytest.fixture
+def world() -> Iterator[Connectors]:
+    with Connectors(harness.options.bin) as started:
+        yield started
+
+
+@pytest.mark.parametrize('scenario', [*erasures.ALL, *replays.ALL])
+def test_scenario(world: Connectors, scenario: Callable[..., None]) -> None:
+    scenario(world, SqliteFile(world.folder / 'sink.db'))
+
+
+def test_the_files_lose_the_value_but_not_for_a_request_to_the_lake(world: Connectors) -> None:
+    database = SqliteFile(world.folder / 'sink.db')
+    world.create('doors')
+    world.produce('doors', [entry(0, CARD), entry(1, 'Yp-17'), entry(2, 'x')])
+    world.worker(sink(database, 'doors', 'doors') + f'[lake.all]\ntopics = ["doors"]\nurl = "{world.folder}/lake"\n').start()
+    world.expect(lambda: numbers(database, 'doors'), [0, 1, 2])
+    world.run('lake', 'erase', 'doors', '--where', 'card=Yp-17', '--lake', 'all', '--yes')
+    erase(world, 'doors', '--where', f'card={CARD}')
+    stored = b''.join(file.read_bytes() for file in world.folder.glob('sink.db*'))
+    assert (CARD.encode() in stored, b'Yp-17' in stored, numbers(database, 'doors')) == (False, True, [1, 2])
