@@ -71,6 +71,12 @@ std::string write_object(std::string& object, const sqlite::Statement& row, int 
 
 }  // namespace
 
+std::optional<std::string_view> sqlite_cell(const sqlite::Statement& row, int column, std::string& kept) {
+  if (row.is_null(column)) return std::nullopt;
+  if (sqlite3_column_type(row.handle(), column) != SQLITE_FLOAT) return utf8_of(row, column);
+  return kept = fmt::format("{}", sqlite3_column_double(row.handle(), column));
+}
+
 Result<std::string> SqliteTable::key_expression(sqlite::Database& database) {
   std::vector<KeyPart> parts;
   if (key_.empty()) {

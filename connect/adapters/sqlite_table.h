@@ -7,6 +7,9 @@
 
 namespace edgelog::connect {
 
+// A cell as text, which may be stored in `kept`. SQLite itself would round a double to 15 digits.
+std::optional<std::string_view> sqlite_cell(const sqlite::Statement& row, int column, std::string& kept);
+
 class SqliteTable : public TableReader {
  public:
   SqliteTable(std::string path, std::string table, std::string key)

@@ -1,10 +1,10 @@
 // StoredRows of PostgreSQL and SQLite.
 #include <fmt/format.h>
 #include <fmt/ranges.h>
-#include <sqlite3.h>
 
 #include "connect/adapters/postgres_store.h"
 #include "connect/adapters/sqlite_store.h"
+#include "connect/adapters/sqlite_table.h"
 
 namespace edgelog::connect {
 namespace {
@@ -48,15 +48,6 @@ std::string sqlite_fingerprint(const std::string& table, const std::vector<Colum
     parts.push_back(
         fmt::format("iif(typeof({0}) = 'text', 't' || hex({0}), quote({0}))", sqlite_column(table, column)));
   return fmt::format("{}", fmt::join(parts, " || ',' || "));
-}
-
-// SQLite itself would round a double to 15 digits.
-std::optional<std::string_view> sqlite_cell(const sqlite::Statement& row, int column, std::string& kept) {
-  if (row.is_null(column)) return std::nullopt;
-  if (sqlite3_column_type(row.handle(), column) == SQLITE_FLOAT)
-    return kept = fmt::format("{}", sqlite3_column_double(row.handle(), column));
-  const auto* data = reinterpret_cast<const char*>(sqlite3_column_text(row.handle(), column));
-  return std::string_view(data, static_cast<std::size_t>(sqlite3_column_bytes(row.handle(), column)));
 }
 
 }  // namespace
