@@ -16,7 +16,7 @@
 namespace edgelog::ops::importing {
 namespace {
 
-constexpr std::size_t recorded_devices_max = 1'000;
+constexpr std::size_t recorded_devices_max = ImportRecord::devices_max;
 
 ImportRecord record_in(const std::string& id, const Object& told) {
   ImportRecord record{.id = id,

@@ -19,6 +19,7 @@ struct LastInterval {
 
 struct ImportRecord {
   static constexpr std::uint32_t any_device = 0;
+  static constexpr std::size_t devices_max = 1'000;  // With more, `periods` has only any_device.
 
   std::string id, site, topic, topic_id;
   PartitionIndex partition{0};

@@ -104,7 +104,9 @@ Result<importing::ImportRecord> EventWriter::record_for(std::int64_t request_id,
   record.imported_ms = io::wall_now().value();
   for (const LetterEvents& letter : letters)
     for (const ReplayedEvent& event : letter.events)
-      record.periods[importing::ImportRecord::any_device].add(event.time_ms);
+      record.periods[importing::device_hash(std::string_view(event.key).substr(site_.size() + 1))].add(event.time_ms);
+  if (record.periods.size() > importing::ImportRecord::devices_max)
+    record.periods = {{importing::ImportRecord::any_device, record.period()}};
   return record;
 }
 
