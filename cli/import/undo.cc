@@ -26,7 +26,7 @@ std::string copy_sentence(const Group& group, const std::string& topic) {
   name.remove_prefix(lake::group_prefix.size());
   if (name.ends_with(lake::group_suffix))
     return fmt::format("  The lake {} loses their rows.", name.substr(0, name.size() - lake::group_suffix.size()));
-  return fmt::format("  The sink {} deletes their rows, if it has created its table.", name);
+  return fmt::format("  The sink {} keeps their rows only in a table that it has not created.", name);
 }
 
 // Its id follows from the import's, so that a repeated command finds it again. It must be hexadecimal.

@@ -196,7 +196,7 @@ def test_an_undone_import_is_skipped_and_its_file_imports_again():
         world.commit('connect-archive', 'undone', [1])
         (listed,) = [row for row in world.rows('import', '--list', '--topic', 'undone') if row['state'] == 'finished']
         preview = world.run('import', '--undo', listed['id'], code=2).stderr
-        assert re.search('(?s)5 events of ams.*The sink archive deletes', preview)
+        assert re.search('(?s)5 events of ams.*The sink archive keeps', preview)
         assert len(stored('undone')) == 6
         take('undone', file, *COUNTER, '--undo')
         assert stored('undone') == [{'n': 1}]
