@@ -21,6 +21,14 @@ QUERY = """sql = "SELECT key, temperature_c FROM climate WHERE temperature_c > 3
 from.climate = { temperature_c = "number" }
 to = "warm"
 """
+FIXED_MAPPING = """mapping = 1
+name = "fixed"
+[[topic]]
+pattern = "line"
+device = "{payload.device}"
+[[topic.event]]
+stream = "entries"
+"""
 Json = dict[str, Any]
 
 
@@ -71,6 +79,7 @@ class Everything:
         server.run('systemctl restart edgelog-watch')
         self.agent = self.enrol(server)
         self.fill_history(server)
+        self.fill_entries(server)
         self.fill_settings(server)
         self.add_work(server)
 
@@ -89,17 +98,34 @@ class Everything:
         self.agent.child.stdin.flush()
 
     def fill_history(self, server: InstalledServer) -> None:
-        """A year of energy; and a year of water, without the erased meter and the undone import."""
+        """A year of energy; and a year of water, without the erased meters and the undone import."""
         history = History(server.run)
         history.add_viewers()
         history.store()
-        for device in ('kept', 'erased', 'undone'):
+        for device in ('kept', 'erased', 'tenant', 'undone'):
             write(server, f'/var/{device}.csv', f'time,device,count\n{history.year}-06-15T12:00:00Z,{device},7\n')
             server.run(f'edgelog import /var/{device}.csv --site north --topic water --yes')
         history.until('the lake has the topic', lambda: history.is_in_lake('water'))
         server.run('edgelog import --undo /var/undone.csv --site north --topic water --yes')
         server.run('edgelog lake erase water --where device=erased --yes')
         history.empty_log('water')
+
+    def fill_entries(self, server: InstalledServer) -> None:
+        """A refused entry is replayed. take_back() later erases a card and undoes an import, which the log then hides."""
+        self.send(stream='entries', device='front', card='erased')
+        self.send(stream='entries', device='front', card='kept')
+        self.send(stream='no topic', device='front', card='replayed')
+        write(server, '/var/entries.csv', 'time,device,card\n2024-06-15T12:00:00Z,back,undone\n')
+        write(server, '/var/fixed.toml', FIXED_MAPPING)
+        letters = 'edgelog consume edgelog.dead-letters'
+        harness.until(lambda: 'replayed' in server.attempt(letters)[0], 'the dead letter arrives', 300, 2)
+        harness.until(lambda: 'kept' in server.attempt('edgelog consume entries')[0], 'the entries arrive', 300, 2)
+        server.run('edgelog import /var/entries.csv --site north --topic entries --yes')
+        server.run('edgelog replay --mapping /var/fixed.toml --yes')
+
+    def take_back(self, server: InstalledServer) -> None:
+        server.run('edgelog erase entries --where card=erased --yes; edgelog erase water --where device=tenant --yes')
+        server.run('edgelog import --undo /var/entries.csv --site north --topic entries --yes')
 
     def fill_settings(self, server: InstalledServer) -> None:
         self.send(device='hall', temperature_c=20)
@@ -157,8 +183,11 @@ class Everything:
 
     def questions(self, server: InstalledServer) -> Iterator[tuple[str, object]]:
         history = History(server.run)
+        write(server, '/var/fixed.toml', FIXED_MAPPING)
         yield 'energy', rows(server, 'edgelog query "SELECT count(*) AS n, sum(count) AS total FROM energy"')
         yield 'water', rows(server, 'edgelog query "SELECT device FROM water GROUP BY device"')
+        yield 'entries', sorted(one['value']['card'] for one in rows(server, 'edgelog consume entries'))
+        yield 'replays', 'nothing to replay' in server.run('edgelog replay --mapping /var/fixed.toml --dry-run')
         yield 'charts', [history.charted(viewer, 'energy') for viewer in ('north', 'south')]
         yield 'imports', server.run('edgelog import --list')
         yield 'erasures', sorted(one['id'] for one in rows(server, 'edgelog lake erasures'))

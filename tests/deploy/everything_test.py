@@ -88,13 +88,16 @@ class WholeServer(harness.TestCase):
         self.assertLessEqual({name for name in topics if name.startswith('edgelog.')}, ASKED.keys() | LEFT_BEHIND.keys())
 
     def restore_in_place(self, server):
-        """The backup goes to another disk, and is older than a removal and a new password."""
+        """The backup goes to another disk, and is older than a removal, a new password, two erasures and an undo."""
         self.everything.add_people_and_key(server)
         server.run('mkdir /var/usb; edgelog backup /var/usb')
         self.assertEqual(server.run('head -qc 14 /var/usb/*.backup*'), 'age-encryption')
         self.everything.revoke(server)
+        self.everything.take_back(server)
+        expected = self.everything.answers(server)
         server.run('edgelog restore /var/usb/*.backup.age --identity /var/keys/backup.key --take-over --yes')
         server.run(f'edgelog setup {server.host}')
+        return expected
 
     def prepare_kafka(self, servers):
         """Step 1. Each user keeps its password, which only a test can know."""
@@ -113,7 +116,7 @@ class WholeServer(harness.TestCase):
             password = NEW_PASSWORD if user == 'visitor' else PASSWORD
             write(first, '/var/password', password_of(user) if user[-1].isdigit() else password)
             first.run(f'{command} --password-file /var/password')
-        for topic in ('energy', 'water'):
+        for topic in ('energy', 'water', 'entries'):
             first.run(f'edgelog topic create {topic} {admin}')
 
     def point_at_kafka(self, server, node, program):
@@ -153,11 +156,10 @@ class WholeServer(harness.TestCase):
         first = InstalledServer(self)
         self.everything = Everything(self, first)
         self.everything.check_flow(first)
-        expected = self.everything.answers(first)
+        expected = self.restore_in_place(first)
         self.assertEqual((expected['energy'], expected['water']), ([{'n': 12, 'total': 78}], [{'device': 'kept'}]))
+        self.assertEqual(expected['entries'], ['kept', 'replayed'])
         self.assertEqual([name for name in (*ASKED.values(), *expected) if not expected[name]], [])
-
-        self.restore_in_place(first)
         self.check('a restore on the same machine', first, expected)
 
         first.run('edgelog backup')
@@ -174,4 +176,4 @@ class WholeServer(harness.TestCase):
         self.assertRegex(servers[0].run('edgelog backup'), 'lake-server-1 has [1-9]')
 
         self.move_to_kafka(servers)
-        self.check('the move to Apache Kafka', servers[0], expected | {'open alarms': []})
+        self.check('the move to Apache Kafka', servers[0], expected | {'open alarms': [], 'entries': []})

@@ -6,6 +6,7 @@ import time
 import pytest
 from procs import write_text
 
+from tests.lake.running import Queries
 from tests.lake.union import Lake
 from tests.lake.union_test import DAY_MS, UnionTest
 from tests.support.harness import until
@@ -166,6 +167,26 @@ class Erase(UnionTest):
         self.assertEqual([event['n'] for event in self.consumed()], [0, 1, 2, 7])
         world.edgelog('lake', 'erasures', '--repeat', saved, '--yes')
         self.assertEqual([event['n'] for event in self.consumed()], [1])
+
+    @pytest.mark.full
+    def test_a_restored_query_takes_out_rows_that_only_the_lake_had(self):
+        world, day_ms = self.world, (EARLIER_MS // DAY_MS - 2) * DAY_MS
+        self.archive(entries(['A', 'B', 'B'], timestamp=day_ms + 1000))
+        queries = Queries(world, 'climate')
+        sql = 'SELECT key, count(*) AS events FROM climate GROUP BY key'
+        queries.add(
+            'days', sql, 'from.climate.n = "integer"', 'window = "1d"', 'zone = "UTC"', 'early = "1s"', 'start = "2000-01-01"'
+        )
+        queries.restart()
+        queries.await_results('days', 'events', {('north/hall', day_ms): 3})
+        backup = world.back_up()
+        self.erase('--where', 'card=A')
+        queries.await_results('days', 'events', {('north/hall', day_ms): 2})
+        queries.process.stop()
+        world.restore(backup, '--yes', in_place=True)
+        self.assertEqual([result['events'] for result in queries.results('days').values()], [3])
+        queries.restart()
+        queries.await_results('days', 'events', {('north/hall', day_ms): 2})
 
     def test_a_copy_of_a_topic_from_a_backup_lacks_what_was_erased_or_undone(self):
         backup = self.erase_and_undo_after_a_backup()

@@ -8,6 +8,7 @@ import itertools
 import json
 import os
 import random
+import subprocess
 import time
 from dataclasses import dataclass
 from datetime import datetime
@@ -25,7 +26,19 @@ pytestmark = [pytest.mark.full, pytest.mark.again('apache_kafka', '--log', 'apac
 TOPIC, ZONE, HISTORY_DAYS = 'meters', 'America/New_York', 100
 KEYS = ['north/flat-2', 'north/flat-20', 'south/flat-2']
 SUMS = f'SELECT key, count(*) AS events, sum(wh) AS wh FROM {TOPIC} GROUP BY key', f'from.{TOPIC}.wh = "integer"'
-STEPS = ['send_late', 'import_history', 'import_history', 'undo_import', 'restart', 'expire', 'expire_during_a_stop']
+STEPS = ['send_late', 'import_history', 'import_history', 'restart', 'expire', 'expire_during_a_stop']
+STEPS += ['undo_import', 'erase', 'erase', 'replay']
+FIXED_MAPPING = f"""mapping = 1
+name = "fixed"
+[time]
+fields = ["at"]
+[[topic]]
+pattern = "line"
+device = "{{payload.device}}"
+[[topic.event]]
+stream = "{TOPIC}"
+drop = ["stream", "device", "at"]
+"""
 
 
 @dataclass(frozen=True)
@@ -74,6 +87,9 @@ class Readers:
     def database(self):
         return [(key, local_day(at), events, wh) for key, at, events, wh in self.sink.rows('key, window_start_ms, events, wh')]
 
+    def stored_cards(self):
+        return sorted(card for (card,) in self.sink.rows('card', 'events'))
+
     def console(self):
         for one in self.world.messages(TOPIC, limit=200):
             yield one['key'], local_day(one['event_ms']), 1, json.loads(one['value'])['wh']
@@ -89,13 +105,15 @@ class Story:
             labels = json.dumps({'v': 1, 'labels': {'zone': ZONE}})
             world.edgelog('produce', 'edgelog.sites', '--key', f'labels/{site}', lines=labels + '\n')
         world.prepare()
+        world.start_gateway(['north'])
+        world.start_agent('north')
         self.lake, self.queries = Lake(world, 'years', [TOPIC]).start(), Queries(world, TOPIC)
         self.send(sorted(self.make(KEYS, 60, range(HISTORY_DAYS)), key=lambda event: event.at_ms), is_late=False)
         self.queries.add('days', *SUMS, 'window = "1d"', 'early = "1s"')
         self.queries.add('months', *SUMS, 'window = "1mo"', 'early = "1s"')
         self.queries.restart()
         self.daily = ['days']
-        self.readers = Readers(world, self.queries, Sink(world, 'out-days'))
+        self.readers = Readers(world, self.queries, Sink(world, 'out-days', events=TOPIC))
 
     def make(self, keys, count, ages):
         pick = self.random
@@ -125,8 +143,53 @@ class Story:
             self.import_history()
             self.compare()
         file, site, events = self.imports.pop(self.random.randrange(len(self.imports)))
-        self.world.edgelog('import', file, '--site', site, '--topic', TOPIC, '--undo', '--yes')
+        self.correct('import', file, '--site', site, '--topic', TOPIC, '--undo')
         self.events -= set(events)
+
+    def erase(self):
+        """The cards are of any age. Each is the beginning of others' cards, which stay."""
+        erased = self.random.sample(sorted(self.events, key=lambda event: event.card), 8)
+        file = write_text(self.world.folder / 'cards.txt', ''.join(one.card + '\n' for one in erased))
+        self.correct('erase', TOPIC, '--field', 'card', '--values-file', file)
+        self.events -= set(erased)
+
+    def replay(self):
+        """The site's agent refuses these messages, whose stream is no topic's name."""
+        world, events = self.world, self.make(KEYS[:2], 10, range(HISTORY_DAYS))
+        wanted = len(events) + len(world.run('consume', 'edgelog.dead-letters').stdout.splitlines())
+        for one in events:
+            world.send('north', {'stream': 'no topic', 'device': one.key[6:], 'at': one.at_ms, 'wh': one.wh, 'card': one.card})
+        until(lambda: len(world.run('consume', 'edgelog.dead-letters').stdout.splitlines()) == wanted, 'the dead letters')
+        self.correct('replay', '--mapping', write_text(world.folder / 'fixed.toml', FIXED_MAPPING))
+        self.events |= set(events)
+
+    def changes(self):
+        """Each correction begins by writing to one of these topics."""
+        listed = map(json.loads, self.world.edgelog('topic', 'list', '--show', 'all', '--json').splitlines())
+        return {
+            one['name']: one['events'] for one in listed if one['name'] in (TOPIC, 'edgelog.undone', 'edgelog.connect.erasures')
+        }
+
+    def correct(self, *words):
+        """Kills the command once it has begun, and the workers with it. The second run ends it, and the third changes nothing."""
+        world, before = self.world, self.changes()
+        login = ['--brokers', world.log.brokers, '--kafka-config', world.log.config('admin')]
+        workers = self.lake.process, self.queries.process, self.readers.sink.process
+        held = self.random.choice(workers)
+        held.kill()  # An erasure or an undo waits for it, so it cannot end before it is killed.
+        with subprocess.Popen([world.bin / 'edgelog', *words, '--yes', *login], stdout=subprocess.DEVNULL) as command:
+            try:
+                until(lambda: self.changes() != before, f'{words[0]} begins', pause=0.02)
+                time.sleep(self.random.random())
+            finally:
+                command.kill()
+        for worker in workers:
+            worker.kill()
+            worker.start()
+        world.edgelog(*words, '--yes')
+        ends = world.ends(TOPIC)
+        self.test.assertRegex(world.edgelog(*words, '--yes'), 'nothing (to erase|left to undo|to replay)')
+        self.test.assertEqual(world.ends(TOPIC), ends)
 
     def restart(self):
         self.send_late()
@@ -134,6 +197,7 @@ class Story:
         self.queries.restart()
 
     def expire(self):
+        self.await_cards()
         self.lake.catch_up(TOPIC)
         self.lake.await_offer(TOPIC)
         self.world.trim(TOPIC)
@@ -157,8 +221,12 @@ class Story:
 
         until(lambda: not differences(), lambda: f'{name}: {sorted(differences())}\n{self.queries.process.tail()}', pause=0.5)
 
-    def compare(self):
+    def await_cards(self):
+        cards, stored = sorted(one.card for one in self.events), self.readers.stored_cards
+        until(lambda: stored() == cards, lambda: f'the table: {set(stored()) ^ set(cards)}\n{self.readers.sink.process.tail()}')
 
+    def compare(self):
+        self.await_cards()
         readers = self.readers
         for name in self.daily:
             self.expect(name, lambda name=name: readers.running_query(name))

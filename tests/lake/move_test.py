@@ -72,11 +72,13 @@ class Move(UnionTest):
         self.point_lake_at(self.old).await_reason('has moved on to another cluster')
 
     def test_mirrored_events_stay_erased_at_other_offsets_and_their_neighbours_stay(self):
+        earlier_ms = int(time.time() * 1000) - 60_000
+
         def mirror(numbers, **more):
-            self.world.produce('climate', readings(numbers, timestamp=LAST_YEAR_MS, **more))
+            self.world.produce('climate', readings(numbers, timestamp=earlier_ms, **more))
 
         self.world.watch.stop()
-        self.old.produce('climate', readings([0, 1, 2], timestamp=LAST_YEAR_MS, partition=0))
+        self.old.produce('climate', readings([0, 1, 2], timestamp=earlier_ms, partition=0))
         self.old.import_file(
             write_text(self.folder / 'old.csv', 'time,device,n\n2024-03-01T10:00:00Z,old,7\n'), 'north', 'climate'
         )

@@ -78,13 +78,19 @@ class Queries(Worker):
 
 
 class Sink(Worker):
-    def __init__(self, world, topic):
-        super().__init__(world, 'connect', ('sink', '--topics', topic))
-        self.database = world.folder / 'sink.db'
-        self.start(f'[sink.results]\ntopics = ["{topic}"]\ntable = "results"\ndatabase = "sqlite:{self.database}"\n')
+    """Each table is named by a keyword, whose value is its topic."""
 
-    def rows(self, columns):
+    def __init__(self, world, results, **more):
+        tables = {'results': results, **more}
+        super().__init__(world, 'connect', ('sink', '--topics', ','.join(tables.values())))
+        self.database = world.folder / 'sink.db'
+        database = f'database = "sqlite:{self.database}"'
+        self.start(
+            ''.join(f'[sink.{name}]\ntopics = ["{topic}"]\ntable = "{name}"\n{database}\n' for name, topic in tables.items())
+        )
+
+    def rows(self, columns, table='results'):
         url = f'file:{self.database}?mode=ro'
         with contextlib.suppress(sqlite3.Error), contextlib.closing(sqlite3.connect(url, uri=True)) as database:
-            return database.execute(f'SELECT {columns} FROM results').fetchall()
+            return database.execute(f'SELECT {columns} FROM {table}').fetchall()
         return []
