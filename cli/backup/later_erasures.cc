@@ -18,26 +18,30 @@ namespace {
 
 namespace access = broker::access;
 
-// A login gets its Deny rule with the first erasure, which the backup may precede.
-Status deny_requests_to_readers(restore::LogBuilder& builder, const restore::Plan& plan) {
-  std::map<std::string, ops::UserChange> changes;  // by principal
+Status add_rule(restore::LogBuilder& builder, const std::string& principal, const ops::Right& right) {
+  auto [key, value] =
+      access::encode(access::AclRecord{{principal, static_cast<access::Resource>(right.resource),
+                                        right.prefixed ? access::Pattern::prefixed : access::Pattern::literal,
+                                        right.name, right.host, static_cast<access::Operation>(right.operation),
+                                        right.allowed ? access::Permission::allow : access::Permission::deny}});
+  return builder.add_metadata({std::move(key), std::move(value)});
+}
+
+// Logins get these rules with the first erasure, which the backup may precede.
+Status prepare_restored_logins(restore::LogBuilder& builder, const restore::Plan& plan) {
+  std::map<std::string, ops::Rights> logins;  // by principal
   for (const auto& [key, value] : plan.metadata.records) {
     const auto record = access::decode(key, Bytes(value));
     const auto* const rule = record ? std::get_if<access::AclRecord>(&*record) : nullptr;
-    if (rule == nullptr || rule->acl.principal == access::any_user) continue;
+    if (rule == nullptr) continue;
     const access::Acl& acl = rule->acl;
-    changes[acl.principal].before.rights.insert(
-        {static_cast<ops::Resource>(acl.resource), acl.name, acl.pattern == access::Pattern::prefixed,
-         static_cast<ops::Operation>(acl.operation), acl.permission == access::Permission::allow, acl.host});
+    logins[acl.principal].insert({static_cast<ops::Resource>(acl.resource), acl.name,
+                                  acl.pattern == access::Pattern::prefixed, static_cast<ops::Operation>(acl.operation),
+                                  acl.permission == access::Permission::allow, acl.host});
   }
-  for (auto& [principal, change] : changes) {
-    ops::erasing::keep_requests_private(change);
-    if (change.added.empty()) continue;
-    auto [key, value] = access::encode(
-        access::AclRecord{{principal, access::Resource::topic, access::Pattern::literal, lake::erasures_topic,
-                           std::string(access::wildcard), access::Operation::read, access::Permission::deny}});
-    TRY(builder.add_metadata({std::move(key), std::move(value)}));
-  }
+  for (const auto& [principal, rights] : logins)
+    for (const ops::Right& right : ops::erasing::rules_for_erasures(rights, principal == access::any_user))
+      TRY(add_rule(builder, principal, right));
   return Ok{};
 }
 
@@ -164,7 +168,7 @@ Status LaterErasures::add_to(restore::LogBuilder& builder, const restore::Plan& 
   builder.before_closing([this, &plan](broker::Store& store, const Inventory& inventory) {
     return add_records(store, inventory.controller, plan);
   });
-  return deny_requests_to_readers(builder, plan);
+  return prepare_restored_logins(builder, plan);
 }
 
 Status LaterErasures::add_records(broker::Store& store, const broker::Controller& controller,

@@ -5,6 +5,7 @@
 #include "cli/commands/commands.h"
 #include "cli/commands/erase_command.h"
 #include "cli/erase/rights.h"
+#include "cli/erase/sinks.h"
 #include "cli/import/undo.h"
 #include "common/text/strings.h"
 #include "ops/model/losses.h"
@@ -55,6 +56,11 @@ Result<std::vector<std::string>> EraseCommand::preview_everywhere(Lakes& lakes, 
                                 in_log.keys.empty() ? "" : ", with keys such as ", joined(in_log.keys)));
   }
   std::ranges::move(preview(lakes), std::back_inserter(lines));
+  const auto of_sinks = erasing::preview_sinks(call_.cluster(), tables_);
+  if (of_sinks)
+    lines.insert(lines.end(), of_sinks->begin(), of_sinks->end());
+  else
+    lines.push_back("Sinks would delete these events too, and could not be listed: " + of_sinks.error().what);
   for (const std::string& topic : named) TRY(check_fields(lakes, topic, (*found)[topic]));
   return lines;
 }

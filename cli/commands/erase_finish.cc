@@ -6,13 +6,23 @@
 #include "cli/commands/erase_command.h"
 #include "cli/commands/recovery.h"
 #include "cli/erase/sinks.h"
+#include "common/text/replayed.h"
 #include "ops/erase/devices.h"
+#include "ops/model/losses.h"
 
 namespace edgelog::ops::cli {
 namespace {
 
 std::string loose_step(const std::string& topic) {
   return fmt::format("if they are this person's, repeat the command for {} with --anywhere", topic);
+}
+
+// Dead letters are hidden without a request for their own topic, so whatever copies that topic keeps them.
+std::vector<std::string> letter_topics(Cluster& cluster, const std::vector<std::string>& named) {
+  std::vector<std::string> names;
+  for (const Topic& topic : cluster.topics())
+    if (is_dead_letter_topic(topic.name) && std::ranges::count(named, topic.name) == 0) names.push_back(topic.name);
+  return names;
 }
 
 // Returns how many lines it has added.
@@ -80,9 +90,11 @@ void EraseCommand::add_outcome(const erasing::QueryOutcome& outcome) {
 }
 
 void EraseCommand::await_sinks() {
-  std::vector<std::string> ids;
-  std::ranges::transform(requests_, std::back_inserter(ids), &lake::Request::id);
-  erasing::SinkOutcomes sinks = erasing::await_sinks(call_.cluster(), tables_, ids, timeout_);
+  erasing::SinkSearch search{tables_, {}};
+  if (!is_undo_) std::ranges::move(letter_topics(call_.cluster(), tables_), std::back_inserter(search.topics));
+  std::ranges::transform(requests_, std::back_inserter(search.ids), &lake::Request::id);
+  search.undoes_replay = std::ranges::any_of(withdrawals_, text::is_replay_import, &erasing::Withdrawal::import);
+  erasing::SinkOutcomes sinks = erasing::await_sinks(call_.cluster(), search, timeout_);
   erased_rows_ += sinks.rows;
   std::ranges::move(sinks.done, std::back_inserter(sinks.rows > 0 ? done_ : checked_));
   std::ranges::move(sinks.remainders, std::back_inserter(remainders_));
@@ -140,6 +152,10 @@ void EraseCommand::check_everything(Lakes& lakes, const Result<backup::Destinati
   Cluster& cluster = call_.cluster();
   const std::int64_t in_log_until_ms = check_logs();
   for (const Lakes::Awaited& table : awaited_) check_lake(lakes, table);
+  for (const std::string& topic : is_undo_ ? std::vector<std::string>() : letter_topics(cluster, tables_))
+    for (const std::string& name : lakes.with_table(topic))
+      remainders_.push_back({fmt::format("Any such dead letters in the table {} of the lake {}", topic, name),
+                             erasing::Remainder::End::by_step, loose_step(topic)});
   for (const erasing::Remainders& more :
        {erasing::remainders_in_buckets(cluster, lakes, tables_),
         is_undo_ ? erasing::Remainders() : erasing::remainders_of_live_events(cluster),

@@ -2,7 +2,6 @@
 
 #include <algorithm>
 
-#include "cli/erase/sinks.h"
 #include "cli/import/undo_rights.h"
 #include "lake/requests/request.h"
 #include "ops/model/watched.h"
@@ -21,12 +20,43 @@ bool reaches_requests(const Rights& rights, Operation operation) {
   });
 }
 
+Right request_reading() { return {Resource::topic, lake::erasures_topic, false, Operation::read}; }
+
+// The role `source` includes all that `sink` had before version 0.10, so such a login may run sinks too.
+bool may_run_sinks(const Rights& rights) {
+  return rights.contains({Resource::topic, "edgelog.connect.dead-letters", false, Operation::write}) &&
+         std::ranges::any_of(rights, [](const Right& right) {
+           return right.allowed && right.resource == Resource::topic && right.operation == Operation::read;
+         });
+}
+
 // A right that names the topic was given on purpose.
 bool needs_request_denial(const Rights& rights) {
   return reaches_requests(rights, Operation::read) && !reaches_requests(rights, Operation::write) &&
-         !rights.contains({Resource::topic, lake::erasures_topic, false, Operation::read}) &&
+         !rights.contains(request_reading()) &&
          !rights.contains({Resource::topic, watch_topic, false, Operation::write}) && !is_administrator(rights) &&
-         !is_sink_login(rights);
+         !may_run_sinks(rights);
+}
+
+// An Allow for everybody would show the requests to all.
+Rights rules_for_sinks(const Rights& rights, bool is_everybody) {
+  const bool lacks = !is_everybody && may_run_sinks(rights) && !reaches_requests(rights, Operation::read);
+  return lacks ? Rights{request_reading()} : Rights{};
+}
+
+Status add_rules(Cluster& cluster, Rights (*rules_for)(const Rights&, bool)) {
+  const auto is_controlled = importing::has_access_control(cluster);
+  TRY(is_controlled);
+  if (!*is_controlled) return Ok{};
+  const auto users = read_users(cluster);
+  TRY(users);
+  for (const auto& [name, user] : *users) {
+    const UserChange change{.before = user, .added = rules_for(user.rights, name == "*")};
+    if (change.added.empty()) continue;
+    TRY(change_user(cluster, name, change));
+    TRY(await_user(cluster, name, [&](const User& now) { return std::ranges::includes(now.rights, change.added); }));
+  }
+  return Ok{};
 }
 
 }  // namespace
@@ -43,22 +73,15 @@ void keep_requests_private(UserChange& change) {
 }
 
 // A Deny for everybody would also stop the lakes.
-Status prepare_logins(Cluster& cluster) {
-  const auto is_controlled = importing::has_access_control(cluster);
-  TRY(is_controlled);
-  if (!*is_controlled) return Ok{};
-  TRY(importing::grant_undone_rights(cluster));
-  TRY(let_sinks_read_requests(cluster));
-  const auto users = read_users(cluster);
-  TRY(users);
-  for (const auto& [name, user] : *users) {
-    UserChange change{.before = user};
-    keep_requests_private(change);
-    if (name == "*" || change.added.empty()) continue;
-    TRY(change_user(cluster, name, change));
-    TRY(await_user(cluster, name, [](const User& now) { return now.rights.contains(request_denial()); }));
-  }
-  return Ok{};
+Rights rules_for_erasures(const Rights& rights, bool is_everybody) {
+  UserChange change{.before = User{{}, rights}, .added = importing::missing_undone_rights(rights)};
+  change.added.merge(rules_for_sinks(rights, is_everybody));
+  if (!is_everybody) keep_requests_private(change);
+  return change.added;
 }
+
+Status prepare_logins(Cluster& cluster) { return add_rules(cluster, rules_for_erasures); }
+
+Status let_sinks_read_requests(Cluster& cluster) { return add_rules(cluster, rules_for_sinks); }
 
 }  // namespace edgelog::ops::erasing

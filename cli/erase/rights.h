@@ -8,7 +8,11 @@ namespace edgelog::ops::erasing {
 // Adds that rule to the change, or removes it, by the rights that the login will have.
 void keep_requests_private(UserChange& change);
 bool is_request_denial(const Right& right);
-// Gives each login that rule, and the right to read the places. It may be repeated.
+// What a login lacks once there is an erasure: that rule, the right to read the places, and for a sink the requests.
+Rights rules_for_erasures(const Rights& rights, bool is_everybody);
+// Gives each login those. It may be repeated.
 Status prepare_logins(Cluster& cluster);
+// The sinks' part of that.
+Status let_sinks_read_requests(Cluster& cluster);
 
 }  // namespace edgelog::ops::erasing

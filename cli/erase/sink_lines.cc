@@ -67,13 +67,13 @@ bool has_obeyed(const SinkReport& report, const lake::Request& request) {
 }
 
 void add_sink_lines(const std::vector<SinkReport>& reports, const std::vector<lake::Request>& requests,
-                    SinkOutcomes& outcomes) {
+                    bool undoes_replay, SinkOutcomes& outcomes) {
   const SinkReport& report = reports.front();
   const bool is_undo = requests.front().version == lake::undo_version;
   const std::size_t lines = outcomes.done.size() + outcomes.remainders.size();
   if (report.target == SinkReport::Target::own_table)
     add_own_table_lines(report, total_of(reports, requests), is_undo, outcomes);
-  else if (report.target != SinkReport::Target::webhook || !is_undo)  // A webhook gets no imported history.
+  else if (report.target != SinkReport::Target::webhook || !is_undo || undoes_replay)
     outcomes.remainders.push_back({fmt::format("What the sink {} has copied of {}", report.sink, report.topic),
                                    Remainder::End::by_step, step_for(report, requests.front())});
   if (lines == outcomes.done.size() + outcomes.remainders.size())

@@ -9,6 +9,6 @@ namespace edgelog::ops::erasing {
 bool has_obeyed(const SinkReport& report, const lake::Request& request);
 // `reports` are those of all partitions of one sink and topic, and have obeyed `requests`.
 void add_sink_lines(const std::vector<SinkReport>& reports, const std::vector<lake::Request>& requests,
-                    SinkOutcomes& outcomes);
+                    bool undoes_replay, SinkOutcomes& outcomes);
 
 }  // namespace edgelog::ops::erasing

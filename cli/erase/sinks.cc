@@ -4,6 +4,7 @@
 
 #include <algorithm>
 
+#include "cli/erase/rights.h"
 #include "cli/erase/sink_lines.h"
 #include "common/text/connect_marks.h"
 #include "ops/adapters/terminal.h"
@@ -27,7 +28,8 @@ bool is_consumer_of(const Group& group, const std::string& topic) {
 
 class SinkWait {
  public:
-  SinkWait(Cluster& cluster, std::vector<std::string> topics) : cluster_(cluster), topics_(std::move(topics)) {}
+  SinkWait(Cluster& cluster, const SinkSearch& search)
+      : cluster_(cluster), topics_(search.topics), undoes_replay_(search.undoes_replay) {}
 
   Status read_requests(const std::vector<std::string>& ids);
   Status find_sinks();
@@ -55,6 +57,7 @@ class SinkWait {
 
   Cluster& cluster_;
   const std::vector<std::string> topics_;
+  const bool undoes_replay_;
   std::vector<lake::Request> requests_;
   Follower follower_{cluster_, workers_topic};
   Announcements announcements_;
@@ -192,7 +195,7 @@ bool SinkWait::settle(Awaited& awaited, bool is_late) {
     return std::ranges::all_of(requests, [&](const lake::Request& request) { return has_obeyed(report, request); });
   };
   if (std::ranges::all_of(reports, has_obeyed_all)) {
-    add_sink_lines(reports, requests, outcomes_);
+    add_sink_lines(reports, requests, undoes_replay_, outcomes_);
     return true;
   }
   const auto searches = [](const SinkReport& report) { return report.is_busy && report.problem.empty(); };
@@ -221,13 +224,26 @@ Status SinkWait::wait(Duration timeout) {
 }  // namespace
 
 // A login that may not change rights can still wait, and a sink that lacks its right is then named.
-SinkOutcomes await_sinks(Cluster& cluster, const std::vector<std::string>& topics, const std::vector<std::string>& ids,
-                         Duration timeout) {
+SinkOutcomes await_sinks(Cluster& cluster, const SinkSearch& search, Duration timeout) {
   static_cast<void>(let_sinks_read_requests(cluster));
-  SinkWait sinks(cluster, topics);
-  for (const Status& step : {sinks.read_requests(ids), sinks.find_sinks(), sinks.wait(timeout)})
+  SinkWait sinks(cluster, search);
+  for (const Status& step : {sinks.read_requests(search.ids), sinks.find_sinks(), sinks.wait(timeout)})
     if (!step) sinks.outcomes().failures.push_back("a sink may have been overlooked: " + step.error().what);
   return std::move(sinks.outcomes());
+}
+
+Result<std::vector<std::string>> preview_sinks(Cluster& cluster, const std::vector<std::string>& topics) {
+  std::vector<Group> groups;
+  TRY(read_all_groups(cluster, groups));
+  std::vector<std::string> lines;
+  for (const Group& group : groups)
+    for (const std::string& topic : topics)
+      if (group.name.starts_with(lake::group_prefix) && is_consumer_of(group, topic))
+        lines.push_back(
+            fmt::format("If the sink {} has created a table for {}, it would delete these events there, "
+                        "also those that the log no longer has. They are not counted.",
+                        group.name.substr(lake::group_prefix.size()), topic));
+  return lines;
 }
 
 }  // namespace edgelog::ops::erasing

@@ -2,7 +2,6 @@
 // The command's side of an erasure or an undo in sinks. The sinks follow the requests themselves, so this only waits
 // for their reports and says what is left.
 #include "cli/erase/remains.h"
-#include "ops/kafka/roles.h"
 
 namespace edgelog::ops::erasing {
 
@@ -14,14 +13,15 @@ struct SinkOutcomes {
   std::int64_t rows = 0;                   // that the sinks have deleted
 };
 
-// `ids` are those of requests that are stored in edgelog.connect.erasures; all of them undo imports, or none does.
-// It shows progress, and waits at most for `timeout`, or half a minute for a sink that does not begin.
-SinkOutcomes await_sinks(Cluster& cluster, const std::vector<std::string>& topics, const std::vector<std::string>& ids,
-                         Duration timeout);
+struct SinkSearch {
+  std::vector<std::string> topics;  // For one without a request, its sinks are only listed.
+  std::vector<std::string> ids;     // of stored requests; all of them undo imports, or none does
+  bool undoes_replay = false;       // Unlike other imports, a replay has reached webhooks.
+};
 
-// Whether these rights are those of the role `sink`, of any version.
-bool is_sink_login(const Rights& rights);
-// Gives the logins that sinks got before version 0.10 the right to read the requests. await_sinks() does that too.
-Status let_sinks_read_requests(Cluster& cluster);
+// It shows progress, and waits at most for `timeout`, or half a minute for a sink that does not begin.
+SinkOutcomes await_sinks(Cluster& cluster, const SinkSearch& search, Duration timeout);
+// A sentence for each sink that reads these topics, since only the sink can count its rows.
+Result<std::vector<std::string>> preview_sinks(Cluster& cluster, const std::vector<std::string>& topics);
 
 }  // namespace edgelog::ops::erasing

@@ -210,6 +210,10 @@ class Mappings(Replays):
             self.until(lambda table=table: self.table_cards(table) == ['C0', 'C1'], f'the table {table} has both')
         self.until(lambda: posts == [('C0', None), ('C1', '1')], 'the webhook has both')
 
+        said = self.succeed('import', '--undo', json.loads(self.succeed('import', '--list', '--json'))['id'], '--yes')
+        self.assertIn("What the sink hook has copied of entries: ask the receiver's owner", said)
+        self.assertEqual([self.table_cards(table) for table in ('doors', 'entries')], [['C0'], ['C0']])
+
     def start_webhook(self) -> list[tuple[str, str | None]]:
         """Returns the card and the header X-Edgelog-Again of each request."""
         posts: list[tuple[str, str | None]] = []

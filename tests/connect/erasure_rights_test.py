@@ -25,8 +25,8 @@ ON_REQUESTS = {
 class ErasureRights(harness.TestCase):
     def test_the_first_erasure_gives_an_earlier_login_the_right_to_read(self) -> None:
         estate = self.enterContext(Estate().opened(self.bin, self.args.log))
-        estate.add_user('copier', 'sink', '--topics', 'doors')
-        estate.add_user('mirror', 'source', '--topics', 'doors')
+        estate.add_user('copier', 'sink,source', '--topics', 'doors')
+        estate.add_user('bi', 'reader', '--topics', 'doors')
         with estate.log.connect('admin') as admin:
             (removed,) = admin.call('DeleteAcls', 3, filters=[ON_REQUESTS])['results']
         self.assertEqual([(one['principal'], one['operation']) for one in removed['acls']], COPIER_READS)

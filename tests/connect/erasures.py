@@ -77,6 +77,7 @@ def an_erasure_takes_only_the_named_rows(world: Connectors, database: Database) 
     )
     world.expect(lambda: [len(numbers(database, table)) for table in ('doors', 'lasts', 'owned')], [13, 12, 13])
 
+    assert 'If the sink last has created a table for doors' in erase(world, 'doors', '--where', f'card={CARD}', '--dry-run')
     said = erase(world, 'doors', '--where', f'card={CARD}')
     assert 'Erased 1 row from table doors of the sink doors.' in said and 'from table lasts of the sink last.' in said, said
     assert 'delete the rows in table owned, which the sink has not created' in said and "database's files" in said, said
@@ -99,6 +100,19 @@ def an_erasure_takes_only_the_named_rows(world: Connectors, database: Database) 
         world.expect(lambda table=table: numbers(database, table), [*kept, 22])
     world.expect(lambda: numbers(database, 'owned')[13:], [22])
     assert worker.metric('dead_letters_total', 'last') == 0
+
+
+def a_similar_value_keeps_its_row(world: Connectors, database: Database) -> None:
+    """Each pair is one value to a float, a UUID or a careless comparison. The last row has no card."""
+    uuid = '0f8fad5b-d9cb-469f-a165-70867728950e'
+    pairs = [(2**53 + 1, 2**53), (uuid, uuid.upper()), ('0012', 12), ('4_%', '4711'), ("o'b ", "o'b"), ('null', None)]
+    world.create('doors')
+    world.produce('doors', [entry(n, card) for n, card in enumerate(card for pair in pairs for card in pair)])
+    world.worker(sink(database, 'doors', 'doors')).start()
+    world.expect(lambda: numbers(database, 'doors'), list(range(12)))
+    for erased, _ in pairs:
+        erase(world, 'doors', '--where', f'card={erased}')
+    assert numbers(database, 'doors') == [1, 3, 5, 7, 9, 11], database.sql('SELECT * FROM doors')
 
 
 def is_searching(world: Connectors) -> bool:
@@ -186,6 +200,7 @@ def a_result_leaves_its_table_and_its_window_stays(world: Connectors, database: 
 
 ALL = [
     an_erasure_takes_only_the_named_rows,
+    a_similar_value_keeps_its_row,
     a_sink_that_is_killed_while_it_erases_finishes_later,
     an_undone_import_leaves_the_table,
     a_shared_table_loses_a_row_only_once_each_topic_names_it,

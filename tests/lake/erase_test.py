@@ -105,6 +105,22 @@ class Erase(UnionTest):
             self.assertEqual('hash' in read.stdout, user == 'watch', user)
         self.assertEqual(world.edgelog('consume', 'climate', user='bi'), '')
 
+    def test_copies_of_dead_letters_are_listed_and_their_step_ends_them(self):
+        world, letters = self.world, 'edgelog.dead-letters'
+        world.produce('climate', entries(['Zq-17']))
+        world.edgelog('topic', 'create', letters, '--partitions', '1', '--if-absent')
+        refused = [{'agent': 'north', 'payload': json.dumps({'card': card})} for card in ('Zq-17', 'Zq-18')]
+        world.produce(letters, [{'key': 'north/hall', 'value': json.dumps(one)} for one in refused])
+        lake = Lake(world, 'years', [letters]).start(f'[sink.db]\ntopics = ["{letters}"]\ndatabase = "sqlite:{self.folder}/db"')
+        lake.catch_up(letters)
+        until(lambda: '"committed":2' in world.run('group', 'describe', 'connect-db', '--json').stdout, 'the sink has read')
+        said = self.erase('--where', 'card=Zq-17')
+        self.assertIn(f'What the sink db has copied of {letters}', said)
+        self.assertRegex(said, f'in the table {letters} of the lake years: .* for {letters} with --anywhere')
+        said = world.edgelog('erase', letters, '--where', 'card=Zq-17', '--anywhere', '--yes')
+        self.assertIn(f'Erased 1 row of {letters} from the lake years', said)
+        self.assertRegex(said, 'Erased 1 row from table .* of the sink db')
+
     def test_a_tenants_device_leaves_the_list_and_the_neighbour_stays(self):
         world = self.world
         world.start_gateway(['north'])
@@ -125,6 +141,8 @@ class Erase(UnionTest):
         (world.folder / 'etc/edgelog').mkdir(parents=True)
         write_text(world.folder / 'etc/edgelog/backup.toml', f'folder = "{nightly}"\n')
         world.add_user('bi', 'reader', '--topics', '*')
+        world.add_user('narrow', 'reader', '--topics', 'climate')
+        world.add_user('copier', 'source', '--topics', 'climate')  # It has the rights of a sink of 0.9.
         world.produce('climate', entries(['A', 'B']) + entries(['A'], 2, timestamp=int(time.time() * 1000) + 600_000))
         world.import_file(write_text(self.folder / 'old.csv', 'time,device,n\n2024-03-01T10:00:00Z,old,7\n'), 'north', 'climate')
         world.edgelog('backup', '--root', world.folder)
@@ -144,6 +162,9 @@ class Erase(UnionTest):
         self.assertEqual(json.loads(world.edgelog('import', '--list', '--json'))['state'], 'undone')
         self.assertEqual(len([one for one in self.consumed(REQUESTS) if 'conditions' in one]), 2)
         self.assertNotIn('hash', world.run('consume', REQUESTS, EDGELOG_KAFKA_CONFIG=str(world.log.config('bi'))).stdout)
+        shown = world.edgelog('consume', 'climate', '--values', user='narrow').splitlines()
+        self.assertEqual([json.loads(event)['n'] for event in shown], [1])
+        self.assertIn('hash', world.edgelog('consume', REQUESTS, user='copier'))
 
     def test_a_new_machine_gets_later_erasures_from_beside_the_backup(self):
         backup = self.erase_and_undo_after_a_backup()
