@@ -1,5 +1,5 @@
 #pragma once
-// What a site accepts as a command: one [[command]] table of its own file (docs/reference/command-rules.md). Pure.
+// What a site accepts as a command: one [[command]] table of its own file (docs/connect/commands.md). Pure.
 #include <map>
 #include <optional>
 #include <span>

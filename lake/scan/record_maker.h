@@ -1,5 +1,5 @@
 #pragma once
-// Makes a record of a row again, as far as the row remembers it. docs/reference/lake-rules.md, "Union read", lists
+// Makes a record of a row again, as far as the row remembers it. docs/use/history.md, "Limits", lists
 // what differs. One thread.
 #include <deque>
 #include <string>
