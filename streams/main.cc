@@ -8,7 +8,6 @@
 #include <csignal>
 #include <cstdlib>
 #include <filesystem>
-#include <thread>
 
 #include "common/base/log.h"
 #include "common/io/process.h"
@@ -41,9 +40,11 @@ Status claim_directory(const std::string& path) {
 }
 
 // librdkafka allocates and frees megabytes for each fetch. By default, glibc returns them to the kernel each time.
+// Larger blocks go back at once, or the threads that read a lake would leave megabytes in one heap after another.
+// Fewer heaps are no remedy: librdkafka's threads and the task's then wait for each other, which halves the rate.
 void keep_freed_memory() {
   ::mallopt(M_TRIM_THRESHOLD, 8 << 20);
-  ::mallopt(M_MMAP_THRESHOLD, 1 << 20);
+  ::mallopt(M_MMAP_THRESHOLD, 128 << 10);
 }
 
 // A question does the same for each meter's years, with larger blocks.
@@ -54,9 +55,6 @@ int answer_question(int argc, char** argv) {
 }
 
 Status serve(const streams::StreamsConfig& config) {
-  // By default there are eight heaps for each core, and the threads that read a lake leave megabytes in one after
-  // another.
-  ::mallopt(M_ARENA_MAX, static_cast<int>(std::max(std::thread::hardware_concurrency(), 2U) / 2));
   const io::Signals signals{SIGHUP, SIGINT, SIGTERM};
   io::raise_open_files_limit();  // each task has several clients, each with three descriptors for each broker
   if (config.pipeline_ca_file.empty()) TRY(streams::query_files(config.queries));

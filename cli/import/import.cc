@@ -290,7 +290,7 @@ Status Import::Run::check_erasures() {
   if (!options.anyway)
     return Error{Code::exists,
                  fmt::format("the {}; see `edgelog lake erasures`. To replace a device's erased readings, import them "
-                             "under another --name. To import the file as it is, add --anyway; the log and sinks then "
+                             "under another --name. To import the file as it is, add --anyway; Kafka clients then "
                              "get those events too",
                              what)};
   say(fmt::format("The {}.", what));

@@ -1,5 +1,7 @@
 #include "streams/lake/lake_pass.h"
 
+#include <malloc.h>
+
 #include <algorithm>
 #include <chrono>
 #include <deque>
@@ -89,6 +91,7 @@ class LakePass::Reading {
     }
     if (unpacking_.valid() || pieces_.empty()) return Ok{};
     const auto unpack = [reader = files_.front().reader, piece = pieces_.front()]() -> Result<Unpacked> {
+      ::malloc_trim(0);  // Each of these threads may have another heap, in which earlier pieces have left holes.
       auto rows = reader->read(piece);
       TRY(rows);
       return Unpacked{reader, std::move(*rows)};
