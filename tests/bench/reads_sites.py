@@ -116,7 +116,7 @@ class Sites:
 
     def compare(self, name: str, sql: str, goal: float | None) -> Times:
         def ask() -> str:
-            return str(self.log.run('query', sql.format(**OURS), '--json').stdout)
+            return str(self.log.run('query', sql.format(**OURS), '--zone', 'UTC', '--json').stdout)
 
         def ask_peer() -> list[Any]:
             return list(self.duckdb.execute(sql.format(**self.theirs)).fetchall())

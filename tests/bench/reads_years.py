@@ -156,7 +156,7 @@ class Years:
             read('ten', ', among ten', max(200, 2 * read('climate', '', goal_ms)))
 
     def measure_meters(self) -> None:
-        words = ('SELECT key, sum(consumption(energy_wh)) AS wh FROM energy GROUP BY key', '--window', '1mo')
+        words = ('SELECT key, sum(consumption(energy_wh)) AS wh FROM energy GROUP BY key', '--window', '1mo', '--zone', 'UTC')
         steps = (
             'SELECT site, device, event_time, energy_wh - lag(energy_wh) OVER (PARTITION BY site, device '
             f'ORDER BY event_time) AS used FROM {self.table("energy")}'
