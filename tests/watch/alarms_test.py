@@ -190,7 +190,7 @@ class Alarms(unittest.TestCase):
         for field in ('temp', 'temperature'):
             world.produce('safety', [event('ams/hall', now_ms(), **{field: 21})] * 20)
         until(lambda: 'A rule has lost its field at 1 site' in self.status(), 'it is a fault')
-        self.assertIn('ams/hall\ttemp above 26\tMissing', self.detectors().stdout)
+        until(lambda: 'ams/hall\ttemp above 26\tMissing' in self.detectors().stdout, 'its limit says so')
         until(lambda: ', no temp for ' in world.run('device', 'list').stdout, 'its last value has its age')
 
     def test_a_limit_judges_stored_readings_by_their_own_times(self):
