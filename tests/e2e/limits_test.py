@@ -14,6 +14,8 @@ import pytest
 from confluent_kafka import Producer
 from procs import Stack, get, wait_until, write_text
 
+from tests.cli import replay_test
+from tests.cli.managed_world import mapping
 from tests.compat.raw import Closed, Connection
 from tests.support import harness
 from tests.support.installation import free_base_port
@@ -270,3 +272,21 @@ class Limits(harness.TestCase):
         table = ''.join(f'"{key}" = "{value}"\n' for key, value in (rows | {'sasl.password_file': password}).items())
         login = '--brokers', public, '--kafka-config', write_text(self.folder / 'admin.toml', f'[kafka]\n{table}')
         self.refused('too long|1,?024', 'edgelog', 'user', 'add', 'x' * 1025, '--role', 'reader', '--topics', 'doors', *login)
+
+
+class Rollouts(replay_test.Replays):
+    @exceeds('fields that a rollout protects')
+    def test_the_fields_that_fit_into_an_order_are_protected(self):
+        good = mapping('gate/{device}', event='others = "extra"\nvalue.a = { field = "temp" }\n')
+        self.begin(good)
+        names = ['a', *(f'field_{n:06}' for n in range(20_000))]
+        worker = json.dumps({'queries': [{'name': 'wide', 'fields': [{'topic': 'doors', 'names': names}]}]})
+        self.succeed('topic', 'create', 'edgelog.workers', '--compact', '--partitions', '1', '--if-absent')
+        producer = Producer({'bootstrap.servers': self.log.brokers})
+        producer.produce('edgelog.workers', worker, 'streams/elsewhere')
+        self.assertEqual(producer.flush(120), 0)
+        self.write_fleet(self.sites, replay_test.OWN, own=good.replace('"temp"', '"tmep"'))
+        rollout = self.begin_apply(trial='1h')
+        self.until(lambda: self.sites[0].last_order().get('state') == 'trial', 'the site has taken the order')
+        self.publish(self.sender, 'gate/hall', {'temp': 35})
+        self.assertIn('lose the field a, which a query of doors uses', self.end_apply(rollout, 1))

@@ -256,7 +256,8 @@ class Workers(Sample):
             '--url',
             self.folder / 'bucket',
         )
-        self.assertEqual(len(self.rows('consume', 'earlier')), 100)
+        stored = {row['name']: row['events'] for row in self.rows('topic', 'list')}
+        self.assertEqual((stored['earlier'], len(self.rows('consume', 'earlier'))), (100, 90))
         self.start_connect('entries', 'earlier')
         until(lambda: self.lake_rows('earlier') >= 90, 'the lake has the table')  # It may take several commits.
         self.assertEqual(self.lake_rows('earlier'), 90)

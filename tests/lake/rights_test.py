@@ -15,13 +15,13 @@ class Rights(harness.TestCase):
         stack = Stack(self.bin, self.folder, port, ['a1'], ['doors:1'], '', security=security)
         self.addCleanup(stack.stop)
         stack.start()
-        security.add_user('sink', ('--role', 'sink', '--topics', 'doors'), stack.brokers)
+        security.add_user('bi', ('--role', 'reader', '--topics', 'doors', '--groups', '*'), stack.brokers)
         (self.folder / 'lake').mkdir()
         config = write_text(
             self.folder / 'connect.toml',
             f'brokers = ["{stack.brokers}"]\nadmin = "127.0.0.1:{port + 810}"\n'
             f'[lake.all]\ntopics = ["doors"]\nurl = "{self.folder}/lake"\n'
-            + logins.kafka_table(security.ca, 'sink', security.password('sink')),
+            + logins.kafka_table(security.ca, 'bi', security.password('bi')),
         )
         worker = self.start('connect', self.bin / 'edgelog-connect', '--config', config)
         wait_until(lambda: '`edgelog user add USER --role lake`' in worker.log.read_text(), 'it names the role', 120, [worker])

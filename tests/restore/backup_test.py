@@ -122,9 +122,10 @@ class Backup(harness.TestCase):
             'still removed: left\n',
             'kept so: came\n',
             'were kept: ams.',
-            'Repeat each `edgelog lake erase`.* since 20',
+            'Repeat each purge or deletion of a topic since 20',
         ):
             self.assertRegex(report, line)
+        self.assertNotIn('Erased data may be BACK', report)  # The replaced log has told of all erasures.
         self.assertEqual(self.call('edgelog-enrol', 'list', *places).stdout, sites)
         self.assertTrue(list(self.data.glob('replaced-*/meta')))
 
