@@ -113,7 +113,7 @@ class Years:
     def ask(self, *words: str) -> Answer:
         return [
             [value for name, value in row.items() if name not in ('key', 'window_end_ms')]
-            for row in self.log.rows('query', *words)
+            for row in self.log.rows('query', *words, '--zone', 'UTC')
         ]
 
     def chart(self, topic: str, **query: object) -> Answer:
@@ -156,7 +156,7 @@ class Years:
             read('ten', ', among ten', max(200, 2 * read('climate', '', goal_ms)))
 
     def measure_meters(self) -> None:
-        words = ('SELECT key, sum(consumption(energy_wh)) AS wh FROM energy GROUP BY key', '--window', '1mo', '--zone', 'UTC')
+        words = ('SELECT key, sum(consumption(energy_wh)) AS wh FROM energy GROUP BY key', '--window', '1mo')
         steps = (
             'SELECT site, device, event_time, energy_wh - lag(energy_wh) OVER (PARTITION BY site, device '
             f'ORDER BY event_time) AS used FROM {self.table("energy")}'
