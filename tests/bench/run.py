@@ -28,6 +28,7 @@
   ./run bench link --thin          a backlog and a door event over 2G and other thin links, beside the same two peers
   ./run bench link                 bytes on the link and the disk of one site, beside a Mosquitto bridge and a NATS leaf
   ./run bench gateway              thousands of sites at one gateway, and one far away: small, back, tls, far
+  ./run bench gateway --only nats  what an event of 10,000 sites costs the server, beside NATS
   ./run bench gateway --only fair  a door's latency beside a reader and a site that are held to their quotas
   ./run bench gateway --only tls --sites 50000 --quiet     only the sites with one event a minute
 
@@ -44,7 +45,7 @@ import sys
 import tempfile
 import time
 from pathlib import Path
-from tests.bench import copies, gateway
+from tests.bench import copies, fleet_nats, gateway
 import mosquitto
 from tests.bench import posts
 from tests.bench import puback
@@ -304,7 +305,7 @@ class Bench:
                 site.stop()
 
 PARTS = {'edge': {part: getattr(Bench, part) for part in ('start', 'ingest', 'inputs', 'wire', 'latency', 'backlog')},
-         'gateway': gateway.PARTS}
+         'gateway': {**gateway.PARTS, **fleet_nats.PARTS}}
 PARTS['edge'].update(posts.PARTS, puback=puback.puback)
 
 
@@ -332,7 +333,7 @@ def main():
     parser.add_argument('--bin', help='directory of the programs; without it they are built')
     parser.add_argument('--base-port', type=int, default=31092)
     parser.add_argument('--quick', action='store_true')
-    parser.add_argument('--sites', type=int, help='of the part tls (default: 10,000; with --quick 1,000)')
+    parser.add_argument('--sites', type=int, help='of the parts tls and nats (default: 10,000; with --quick 1,000)')
     parser.add_argument('--real-agents', type=int, help='of those sites (default: a hundredth, and at most 100)')
     parser.add_argument('--quiet', action='store_true', help='of the part tls: only the run with one event a minute')
     parser.add_argument('--only', choices=[part for parts in PARTS.values() for part in parts], action='append')

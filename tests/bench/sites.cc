@@ -5,9 +5,11 @@
 //
 //   edgelog-sites enrol FOLDER < CODES       writes FOLDER/NAME.pem with key and certificate, and ca.pem
 //   edgelog-sites run FOLDER PORT SITES SECONDS INTERVAL
+//   edgelog-sites windows FOLDER PORT SITES RATE < SECONDS     RATE events a second from each site; a divisor of 500
 //
 // `run` prints a line of JSON after each phase: all are connected; SECONDS have passed; all are back after the caller
-// has restarted Mosquitto, and every event is answered.
+// has restarted Mosquitto, and every event is answered. `windows` prints one when all are connected, and one after each
+// window, whose length is a line of its input. Between windows, the sites are silent.
 #include <fmt/format.h>
 #include <sys/resource.h>
 
@@ -269,6 +271,23 @@ class Sites {
     return come_back();
   }
 
+  bool run_windows(std::int64_t rate) {
+    period_slots_ = slots_per_second / rate;
+    if (!run_until([this] { return tally_.listed == sites_.size(); })) return false;
+    report(fmt::format(R"("connected": {})", tally_.listed));
+    for (std::int64_t length_s = 0; std::cin >> length_s;) {
+      tally_.latencies_us.clear();
+      next_slot_at_ = io::boottime_now();
+      making_ = true;
+      run_until([this, end = slots_ + length_s * slots_per_second] { return slots_ >= end; });
+      making_ = false;
+      if (!run_until([this] { return tally_.answered == tally_.made; })) return false;
+      report(fmt::format(R"("events": {}, "p50_ms": {:.1f}, "p99_ms": {:.1f}, "disconnects": {})",
+                         tally_.latencies_us.size(), percentile_ms(50), percentile_ms(99), tally_.disconnects));
+    }
+    return true;
+  }
+
  private:
   bool come_back() {
     const std::uint64_t before = tally_.disconnects;
@@ -306,7 +325,7 @@ class Sites {
       const std::int64_t second = slots_ / slots_per_second;
       if (slots_ % (10 * slots_per_second) == 0 && tally_.listed < sites_.size())
         fmt::print(stderr, "  {} sites are connected\n", tally_.listed);
-      for (std::int64_t i = slots_ % slots_per_second; i < std::ssize(sites_); i += slots_per_second) {
+      for (std::int64_t i = slots_ % period_slots_; i < std::ssize(sites_); i += period_slots_) {
         Site& site = sites_[static_cast<std::size_t>(i)];
         if (making_ && (second + i + i / slots_per_second) % interval_s_ == 0) site.make_event(next_slot_at_);
         site.send_what_is_due(now);
@@ -341,6 +360,7 @@ class Sites {
   io::Alarm ticker_{loop_, [this] { tick(); }};
   Instant next_slot_at_ = io::boottime_now();
   std::int64_t slots_ = 0;
+  std::int64_t period_slots_ = slots_per_second;  // between two turns of a site
   bool making_ = false, failed_ = false;
 };
 
@@ -369,14 +389,16 @@ int main(int argc, char** argv) {
     if (!status) fmt::print(stderr, "edgelog-sites: {}\n", status.error().what);
     return status ? 0 : 1;
   }
-  if (argc != 7)
-    return std::fputs("edgelog-sites enrol FOLDER < CODES | run FOLDER PORT SITES SECONDS INTERVAL\n", stderr), 2;
+  const bool windows = argc == 6 && std::string_view(argv[1]) == "windows";
+  if (argc != 7 && !windows)
+    return std::fputs("edgelog-sites enrol|run|windows ...: see the head of tests/bench/sites.cc\n", stderr), 2;
   rlimit files{};
   ::getrlimit(RLIMIT_NOFILE, &files);
   files.rlim_cur = std::min<rlim_t>(files.rlim_max, 1 << 20);
   ::setrlimit(RLIMIT_NOFILE, &files);
   const auto number = [argv](int i) { return std::strtol(argv[i], nullptr, 10); };
   bench::Sites sites(argv[2], static_cast<std::uint16_t>(number(3)), static_cast<std::size_t>(number(4)),
-                     std::max(number(6), 1L));
+                     windows ? 1 : std::max(number(6), 1L));
+  if (windows) std::_Exit(sites.run_windows(std::clamp(number(5), 1L, bench::slots_per_second)) ? 0 : 1);
   std::_Exit(sites.run(seconds(number(5))) ? 0 : 1);  // without ten thousand goodbyes
 }
