@@ -1,5 +1,5 @@
 #pragma once
-// A query as its file describes it. docs/reference/query-file.md and window-rules.md explain the keys.
+// A query as its file describes it. docs/reference/query-file.md explains the keys.
 #include <cstddef>
 #include <optional>
 #include <string>
