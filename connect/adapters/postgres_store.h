@@ -2,6 +2,7 @@
 // PostgreSQL and TimescaleDB as a sink's database. Appends with COPY; writes the latest rows with one INSERT from
 // arrays. Both were the fastest safe ways that were measured.
 #include <map>
+#include <memory>
 #include <string>
 #include <vector>
 
@@ -11,7 +12,7 @@
 
 namespace edgelog::connect {
 
-class PostgresStore : public TableStore, public StoredRows {
+class PostgresStore : public TableStore {
  public:
   using Settings = StoreSettings;
   PostgresStore(PostgresSettings database, Settings settings);
@@ -29,15 +30,11 @@ class PostgresStore : public TableStore, public StoredRows {
   Outcome read_times(const TimesQuestion& question, StoredTimes& times) override;
   bool takes_slices() const override { return !settings_.latest; }
   void rehearse() override { rehearses_ = true; }
-  StoredRows* stored_rows() override { return this; }
-
-  Result<bool> has_table(const std::string& table) override;
-  Status scan(const std::string& table, const std::vector<Column>& columns, const Visit& visit) override;
-  Result<std::int64_t> erase_rows(const std::string& table, const std::vector<Column>& columns,
-                                  std::span<const std::string> fingerprints) override;
-  std::string files_step(const std::string& table) const override;
+  StoredRows* stored_rows() override;
 
  private:
+  class RowAccess;
+
   Status create(const std::string& table, NewTable shape);
   Result<std::optional<OwnTable>> read_own(const std::string& table);
   void note_own(const std::string& table, const OwnTable& own);
@@ -54,6 +51,7 @@ class PostgresStore : public TableStore, public StoredRows {
 
   Postgres database_;
   Settings settings_;
+  std::unique_ptr<StoredRows> row_access_;
   std::map<std::string, TableTraits> traits_;  // as of describe()
   bool rehearses_ = false;
   bool last_records_ = false;  // edgelog_offsets has that column

@@ -1,6 +1,7 @@
 #pragma once
 // SQLite as a sink's database.
 #include <map>
+#include <memory>
 #include <string>
 #include <vector>
 
@@ -9,7 +10,7 @@
 
 namespace edgelog::connect {
 
-class SqliteStore : public TableStore, public StoredRows {
+class SqliteStore : public TableStore {
  public:
   using Settings = StoreSettings;
   SqliteStore(std::string path, Settings settings);
@@ -26,16 +27,11 @@ class SqliteStore : public TableStore, public StoredRows {
   Outcome write(const Write& write) override;
   Outcome read_times(const TimesQuestion& question, StoredTimes& times) override;
   void rehearse() override { rehearses_ = true; }
-  StoredRows* stored_rows() override { return this; }
-
-  Result<bool> has_table(const std::string& table) override;
-  Status scan(const std::string& table, const std::vector<Column>& columns, const Visit& visit) override;
-  Result<std::int64_t> erase_rows(const std::string& table, const std::vector<Column>& columns,
-                                  std::span<const std::string> fingerprints) override;
-  Status drop_deleted_bytes() override;
-  std::string files_step(const std::string& table) const override;
+  StoredRows* stored_rows() override;
 
  private:
+  class RowAccess;
+
   Status create(const std::string& table, NewTable shape);
   Result<std::optional<OwnTable>> read_own(const std::string& table, const std::string& definition);
   Status note_own(const std::string& table, const OwnTable& own);
@@ -53,6 +49,7 @@ class SqliteStore : public TableStore, public StoredRows {
   std::string path_;
   sqlite::Database database_;
   Settings settings_;
+  std::unique_ptr<StoredRows> row_access_;
   bool rehearses_ = false;
 };
 

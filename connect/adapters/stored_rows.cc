@@ -52,94 +52,123 @@ std::string sqlite_fingerprint(const std::string& table, const std::vector<Colum
 
 }  // namespace
 
-Result<bool> PostgresStore::has_table(const std::string& table) {
-  TRY(connect());
-  const auto found = database_.value("SELECT to_regclass($1) IS NOT NULL", {database_.quoted_table(table)});
-  TRY(found);
-  return *found == "t";
-}
+class PostgresStore::RowAccess final : public StoredRows {
+ public:
+  explicit RowAccess(PostgresStore& store) : store_(store), database_(store.database_) {}
 
-Status PostgresStore::scan(const std::string& table, const std::vector<Column>& columns, const Visit& visit) {
-  std::string selected = postgres_fingerprint(database_, columns);
-  for (const Column& column : columns)
-    selected += fmt::format(", to_json({}) #>> '{{}}'", database_.quoted(column.name));
-  const auto declared = database_.run(fmt::format("{}; DECLARE edgelog_rows NO SCROLL CURSOR FOR SELECT {} FROM {}",
-                                                  begin_erasing_sql, selected, database_.quoted_table(table)));
-  Status status = declared ? fetch_cursor(database_, columns.size(), visit) : declared.error();
-  back({});
-  return status;
-}
-
-Result<std::int64_t> PostgresStore::erase_rows(const std::string& table, const std::vector<Column>& columns,
-                                               std::span<const std::string> fingerprints) {
-  const auto transact_deletion = [&]() -> Result<std::int64_t> {
-    TRY(database_.run(begin_erasing_sql));
-    const auto deleted =
-        database_.run(fmt::format("DELETE FROM {} WHERE {} IN (SELECT unnest($1::text[]))",
-                                  database_.quoted_table(table), postgres_fingerprint(database_, columns)),
-                      std::vector{fmt::format("{{{}}}", fmt::join(fingerprints, ","))});
-    TRY(deleted);
-    TRY(database_.run("COMMIT"));
-    return number_in<std::int64_t>(PQcmdTuples(deleted->get()));
-  };
-  auto deleted = transact_deletion();
-  if (!deleted) back({});
-  return deleted;
-}
-
-// VACUUM FULL locks out the table's readers, so its moment is the owner's choice. ANALYZE replaces the sampled values.
-std::string PostgresStore::files_step(const std::string& table) const {
-  return fmt::format(
-      "run `VACUUM FULL ANALYZE {}`; PostgreSQL's WAL keeps them until later writes reuse its files, and archives and "
-      "backups until you delete those",
-      database_.quoted_table(table));
-}
-
-Result<bool> SqliteStore::has_table(const std::string& table) {
-  TRY(connect());
-  const auto definition = version(table);
-  TRY(definition);
-  return !definition->empty();
-}
-
-Status SqliteStore::scan(const std::string& table, const std::vector<Column>& columns, const Visit& visit) {
-  std::string selected;
-  for (const Column& column : columns) selected += sqlite_column(table, column) + ", ";
-  auto query = database_.prepare(
-      fmt::format("SELECT {}{} FROM {}", selected, sqlite_fingerprint(table, columns), sqlite::identifier(table)));
-  TRY(query);
-  std::vector<std::optional<std::string_view>> cells(columns.size() + 1);
-  std::vector<std::string> kept(cells.size());
-  auto more = query->step();
-  for (; more && *more; more = query->step()) {
-    for (std::size_t i = 0; i < cells.size(); ++i) cells[i] = sqlite_cell(*query, static_cast<int>(i), kept[i]);
-    TRY(visit(cells.back().value_or(""), Cells(cells).first(columns.size())));
+  Result<bool> has_table(const std::string& table) override {
+    TRY(store_.connect());
+    const auto found = database_.value("SELECT to_regclass($1) IS NOT NULL", {database_.quoted_table(table)});
+    TRY(found);
+    return *found == "t";
   }
-  TRY(more);
-  return Ok{};
+
+  Status scan(const std::string& table, const std::vector<Column>& columns, const Visit& visit) override {
+    std::string selected = postgres_fingerprint(database_, columns);
+    for (const Column& column : columns)
+      selected += fmt::format(", to_json({}) #>> '{{}}'", database_.quoted(column.name));
+    const auto declared = database_.run(fmt::format("{}; DECLARE edgelog_rows NO SCROLL CURSOR FOR SELECT {} FROM {}",
+                                                    begin_erasing_sql, selected, database_.quoted_table(table)));
+    Status status = declared ? fetch_cursor(database_, columns.size(), visit) : declared.error();
+    store_.back({});
+    return status;
+  }
+
+  Result<std::int64_t> erase_rows(const std::string& table, const std::vector<Column>& columns,
+                                  std::span<const std::string> fingerprints) override {
+    const auto transact_deletion = [&]() -> Result<std::int64_t> {
+      TRY(database_.run(begin_erasing_sql));
+      const auto deleted =
+          database_.run(fmt::format("DELETE FROM {} WHERE {} IN (SELECT unnest($1::text[]))",
+                                    database_.quoted_table(table), postgres_fingerprint(database_, columns)),
+                        std::vector{fmt::format("{{{}}}", fmt::join(fingerprints, ","))});
+      TRY(deleted);
+      TRY(database_.run("COMMIT"));
+      return number_in<std::int64_t>(PQcmdTuples(deleted->get()));
+    };
+    auto deleted = transact_deletion();
+    if (!deleted) store_.back({});
+    return deleted;
+  }
+
+  // VACUUM FULL locks out the table's readers, so its moment is the owner's choice. ANALYZE replaces the sampled
+  // values.
+  std::string files_step(const std::string& table) const override {
+    return fmt::format(
+        "run `VACUUM FULL ANALYZE {}`; PostgreSQL's WAL keeps them until later writes reuse its files, and archives "
+        "and backups until you delete those",
+        database_.quoted_table(table));
+  }
+
+ private:
+  PostgresStore& store_;
+  Postgres& database_;
+};
+
+StoredRows* PostgresStore::stored_rows() {
+  if (!row_access_) row_access_ = std::make_unique<RowAccess>(*this);
+  return row_access_.get();
 }
 
-// A fingerprint has no character that JSON would escape.
-Result<std::int64_t> SqliteStore::erase_rows(const std::string& table, const std::vector<Column>& columns,
-                                             std::span<const std::string> fingerprints) {
-  TRY(database_.execute("PRAGMA secure_delete = ON"));
-  auto statement = database_.prepare(fmt::format("DELETE FROM {} WHERE {} IN (SELECT value FROM json_each(?))",
-                                                 sqlite::identifier(table), sqlite_fingerprint(table, columns)));
-  TRY(statement);
-  const std::string list = fmt::format("[\"{}\"]", fmt::join(fingerprints, "\",\""));
-  TRY(statement->bind(1, list).run());
-  return database_.changes();
-}
+class SqliteStore::RowAccess final : public StoredRows {
+ public:
+  explicit RowAccess(SqliteStore& store) : store_(store), database_(store.database_) {}
 
-// A reader with an open transaction keeps the WAL, which files_step() allows for.
-Status SqliteStore::drop_deleted_bytes() { return database_.execute("PRAGMA wal_checkpoint(TRUNCATE)"); }
+  Result<bool> has_table(const std::string& table) override {
+    TRY(store_.connect());
+    const auto definition = store_.version(table);
+    TRY(definition);
+    return !definition->empty();
+  }
 
-// Pages that SQLite has rearranged can keep parts of rows. VACUUM changes rowids, on which the owner may rely.
-std::string SqliteStore::files_step(const std::string&) const {
-  return fmt::format(
-      "the sink has overwritten the rows; for any fragments, run `VACUUM; PRAGMA "
-      "wal_checkpoint(TRUNCATE)` in {}",
-      path_);
+  Status scan(const std::string& table, const std::vector<Column>& columns, const Visit& visit) override {
+    std::string selected;
+    for (const Column& column : columns) selected += sqlite_column(table, column) + ", ";
+    auto query = database_.prepare(
+        fmt::format("SELECT {}{} FROM {}", selected, sqlite_fingerprint(table, columns), sqlite::identifier(table)));
+    TRY(query);
+    std::vector<std::optional<std::string_view>> cells(columns.size() + 1);
+    std::vector<std::string> kept(cells.size());
+    auto more = query->step();
+    for (; more && *more; more = query->step()) {
+      for (std::size_t i = 0; i < cells.size(); ++i) cells[i] = sqlite_cell(*query, static_cast<int>(i), kept[i]);
+      TRY(visit(cells.back().value_or(""), Cells(cells).first(columns.size())));
+    }
+    TRY(more);
+    return Ok{};
+  }
+
+  // A fingerprint has no character that JSON would escape.
+  Result<std::int64_t> erase_rows(const std::string& table, const std::vector<Column>& columns,
+                                  std::span<const std::string> fingerprints) override {
+    TRY(database_.execute("PRAGMA secure_delete = ON"));
+    auto statement = database_.prepare(fmt::format("DELETE FROM {} WHERE {} IN (SELECT value FROM json_each(?))",
+                                                   sqlite::identifier(table), sqlite_fingerprint(table, columns)));
+    TRY(statement);
+    const std::string list = fmt::format("[\"{}\"]", fmt::join(fingerprints, "\",\""));
+    TRY(statement->bind(1, list).run());
+    return database_.changes();
+  }
+
+  // A reader with an open transaction keeps the WAL, which files_step() allows for.
+  Status drop_deleted_bytes() override { return database_.execute("PRAGMA wal_checkpoint(TRUNCATE)"); }
+
+  // Pages that SQLite has rearranged can keep parts of rows. VACUUM changes rowids, on which the owner may rely.
+  std::string files_step(const std::string&) const override {
+    return fmt::format(
+        "the sink has overwritten the rows; for any fragments, run `VACUUM; PRAGMA "
+        "wal_checkpoint(TRUNCATE)` in {}",
+        store_.path_);
+  }
+
+ private:
+  SqliteStore& store_;
+  sqlite::Database& database_;
+};
+
+StoredRows* SqliteStore::stored_rows() {
+  if (!row_access_) row_access_ = std::make_unique<RowAccess>(*this);
+  return row_access_.get();
 }
 
 }  // namespace edgelog::connect

@@ -1,6 +1,7 @@
 #pragma once
 // MySQL and MariaDB as a sink's database.
 #include <map>
+#include <memory>
 #include <set>
 #include <string>
 #include <vector>
@@ -10,7 +11,7 @@
 
 namespace edgelog::connect::mysql {
 
-class Store : public TableStore, public StoredRows {
+class Store : public TableStore {
  public:
   Store(Settings database, StoreSettings settings);
 
@@ -29,16 +30,11 @@ class Store : public TableStore, public StoredRows {
   // The server cannot roll DDL back. So a rehearsal sends none, and pretends that its tables and columns exist.
   void rehearse() override { rehearses_ = true; }
   std::vector<std::string> untried() const override { return {untried_.begin(), untried_.end()}; }
-  StoredRows* stored_rows() override { return this; }
-
-  Result<bool> has_table(const std::string& table) override;
-  Status scan(const std::string& table, const std::vector<Column>& columns, const Visit& visit) override;
-  Result<std::int64_t> erase_rows(const std::string& table, const std::vector<Column>& columns,
-                                  std::span<const std::string> fingerprints) override;
-  std::string files_step(const std::string& table) const override;
+  StoredRows* stored_rows() override;
 
  private:
-  const TableFacts* facts_of(const std::string& table) const;
+  class RowAccess;
+
   Result<TableFacts> prepare(const std::string& table, NewTable shape);
   TableFacts pretend_table(const std::string& table, NewTable shape);
   Status check_key(const std::string& table, const TableFacts& facts) const;
@@ -49,6 +45,7 @@ class Store : public TableStore, public StoredRows {
 
   Connection database_;
   StoreSettings settings_;
+  std::unique_ptr<StoredRows> row_access_;
   std::map<std::string, TableFacts> tables_;  // as of describe()
   bool lock_conflict_ = false;                // has ended the last transaction
 

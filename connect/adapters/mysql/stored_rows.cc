@@ -25,45 +25,60 @@ std::string fingerprint_sql(const TableFacts* facts, const std::vector<Column>& 
 
 }  // namespace
 
-const TableFacts* Store::facts_of(const std::string& table) const {
-  const auto found = tables_.find(table);
-  return found == tables_.end() ? nullptr : &found->second;
-}
+class Store::RowAccess final : public StoredRows {
+ public:
+  explicit RowAccess(Store& store) : store_(store), database_(store.database_) {}
 
-Result<bool> Store::has_table(const std::string& table) {
-  TRY(connect());
-  const auto kind = read_kind(database_, table);
-  TRY(kind);
-  return kind->has_value();
-}
-
-Status Store::scan(const std::string& table, const std::vector<Column>& columns, const Visit& visit) {
-  std::string selected = fingerprint_sql(facts_of(table), columns);
-  for (const Column& column : columns) selected += ", " + read_in_utc(facts_of(table), column);
-  return database_.stream(fmt::format("SELECT {} FROM {}", selected, quoted_table(table)),
-                          [&](std::span<const Text> row) { return visit(row[0].value_or(""), row.subspan(1)); });
-}
-
-Result<std::int64_t> Store::erase_rows(const std::string& table, const std::vector<Column>& columns,
-                                       std::span<const std::string> fingerprints) {
-  constexpr std::size_t listed_bytes = 67;
-  const std::size_t at_once = std::max<std::size_t>(1, database_.statement_bytes_max() / 2 / listed_bytes);
-  std::int64_t deleted = 0;
-  while (!fingerprints.empty()) {
-    const auto part = fingerprints.first(std::min(at_once, fingerprints.size()));
-    fingerprints = fingerprints.subspan(part.size());
-    TRY(database_.run(fmt::format("DELETE FROM {} WHERE {} IN ('{}')", quoted_table(table),
-                                  fingerprint_sql(facts_of(table), columns), fmt::join(part, "','"))));
-    deleted += static_cast<std::int64_t>(database_.matched().at(0));
+  Result<bool> has_table(const std::string& table) override {
+    TRY(store_.connect());
+    const auto kind = read_kind(database_, table);
+    TRY(kind);
+    return kind->has_value();
   }
-  return deleted;
-}
 
-std::string Store::files_step(const std::string& table) const {
-  return fmt::format(
-      "run `OPTIMIZE TABLE {}`, and `FLUSH BINARY LOGS; PURGE BINARY LOGS BEFORE NOW()` once replicas have caught up; "
-      "InnoDB's redo and undo logs keep them until later writes reuse those, and backups until you delete them",
-      table);
+  Status scan(const std::string& table, const std::vector<Column>& columns, const Visit& visit) override {
+    std::string selected = fingerprint_sql(facts_of(table), columns);
+    for (const Column& column : columns) selected += ", " + read_in_utc(facts_of(table), column);
+    return database_.stream(fmt::format("SELECT {} FROM {}", selected, quoted_table(table)),
+                            [&](std::span<const Text> row) { return visit(row[0].value_or(""), row.subspan(1)); });
+  }
+
+  Result<std::int64_t> erase_rows(const std::string& table, const std::vector<Column>& columns,
+                                  std::span<const std::string> fingerprints) override {
+    constexpr std::size_t listed_bytes = 67;
+    const std::size_t at_once = std::max<std::size_t>(1, database_.statement_bytes_max() / 2 / listed_bytes);
+    std::int64_t deleted = 0;
+    while (!fingerprints.empty()) {
+      const auto part = fingerprints.first(std::min(at_once, fingerprints.size()));
+      fingerprints = fingerprints.subspan(part.size());
+      TRY(database_.run(fmt::format("DELETE FROM {} WHERE {} IN ('{}')", quoted_table(table),
+                                    fingerprint_sql(facts_of(table), columns), fmt::join(part, "','"))));
+      deleted += static_cast<std::int64_t>(database_.matched().at(0));
+    }
+    return deleted;
+  }
+
+  std::string files_step(const std::string& table) const override {
+    return fmt::format(
+        "run `OPTIMIZE TABLE {}`, and `FLUSH BINARY LOGS; PURGE BINARY LOGS BEFORE NOW()` once replicas have caught "
+        "up; InnoDB's redo and undo logs keep them until later writes reuse those, and backups until you delete "
+        "them",
+        table);
+  }
+
+ private:
+  const TableFacts* facts_of(const std::string& table) const {
+    const auto found = store_.tables_.find(table);
+    return found == store_.tables_.end() ? nullptr : &found->second;
+  }
+
+  Store& store_;
+  Connection& database_;
+};
+
+StoredRows* Store::stored_rows() {
+  if (!row_access_) row_access_ = std::make_unique<RowAccess>(*this);
+  return row_access_.get();
 }
 
 }  // namespace edgelog::connect::mysql
