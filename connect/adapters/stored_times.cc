@@ -14,9 +14,9 @@ Outcome PostgresStore::read_times(const TimesQuestion& question, StoredTimes& ti
   ArrayParameters parameters;
   parameters.add_texts(question.keys);
   const std::string sql =
-      fmt::format("SELECT {0}, to_json(event_time) #>> '{{}}', {1} FROM {2} WHERE {0}::text = ANY ($1::text[]) AND {3}",
+      fmt::format("SELECT {0}, to_json({4}) #>> '{{}}', {1} FROM {2} WHERE {0}::text = ANY ($1::text[]) AND {3}",
                   database_.quoted(settings_.rules.key), question.by_device(), database_.quoted_table(question.table),
-                  question.is_certain());
+                  question.is_certain(), database_.quoted(question.time_column));
   const auto result = parameters.run(database_.get(), sql);
   if (PQresultStatus(result.get()) != PGRES_TUPLES_OK) return database_.classify_error(result.get());
   times.now_ms = io::wall_now().value();

@@ -31,14 +31,6 @@ bool is_named_by_settings(std::string_view name, const TableRules& rules) {
   return has_name(rules.key) || has_name(rules.at) || has_name(rules.misfits);
 }
 
-bool can_fill(const Column& column, const EventColumn& with) {
-  if (column.generated || !column.parts.empty()) return false;
-  if (with.type == Type::text) return column.type != Type::json;
-  constexpr std::array times{Type::timestamptz, Type::timestamp, Type::date,   Type::text,           Type::int64,
-                             Type::float64,     Type::numeric,   Type::number, Type::number_or_text, Type::any};
-  return std::ranges::count(times, column.type) > 0;
-}
-
 // False if the value cannot stand in that column.
 bool take_field(const Field& field, Row& row) {
   const Value& value = field.value;
@@ -66,13 +58,22 @@ std::vector<EventColumn> event_columns_for(const TableRules& rules, const std::v
   return free;
 }
 
+const Column* event_column_in(const std::vector<Column>& table, std::string_view name) {
+  auto found = std::ranges::find(table, name, &Column::name);
+  if (found == table.end())
+    found = std::ranges::find(table, name, [](const Column& one) { return text::lower_case(one.name); });
+  return found == table.end() ? nullptr : &*found;
+}
+
 void find_event_columns(const std::vector<Column>& table, const std::vector<std::string>& made, TableRules& rules) {
   const auto named = [&](std::string_view name) {
     return std::ranges::find(table, name, [&](const Column& one) { return folded(one.name, rules.ignores_case); });
   };
   for (const EventColumn& column : event_columns) {
-    const auto found = named(column.name);
-    if (found == table.end() || !can_fill(*found, column) || is_named_by_settings(column.name, rules)) continue;
+    const Column* const found = event_column_in(table, column.name);
+    if (found == nullptr || found->generated || is_named_by_settings(column.name, rules) ||
+        is_named_by_settings(folded(found->name, rules.ignores_case), rules))
+      continue;
     rules.event_columns.emplace_back(column.name);
     if (std::ranges::count(made, column.name) == 0 && named(column.field_column) == table.end())
       rules.shared_columns.emplace_back(column.name);

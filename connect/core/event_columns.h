@@ -24,8 +24,11 @@ inline constexpr const char* event_column_comment = "Filled by edgelog from the 
 // Those that a new table gets: all whose names neither the settings nor `on_create` give to another column.
 std::vector<EventColumn> event_columns_for(const TableRules& rules, const std::vector<std::string>& on_create);
 
-// Sets rules.event_columns to those that `table` has and that can be filled, and rules.shared_columns. `made` are
-// those that the sink has made for events.
+// The column of this name, or else one that has it in another case, as PostgreSQL's "Site" does. Null if there is none.
+const Column* event_column_in(const std::vector<Column>& table, std::string_view name);
+
+// Sets rules.event_columns to those that `table` has, whatever their types, unless they are generated or the settings
+// give them another use. Also sets rules.shared_columns. `made` are those that the sink has made for events.
 void find_event_columns(const std::vector<Column>& table, const std::vector<std::string>& made, TableRules& rules);
 
 bool has_event_column_field(const Row& row, const TableRules& rules);

@@ -11,6 +11,7 @@
 #include "common/text/iso8601.h"
 #include "common/text/numbers.h"
 #include "common/text/strings.h"
+#include "connect/core/event_columns.h"
 #include "connect/core/fit.h"
 #include "connect/core/fit_parts.h"
 #include "connect/core/zoned_time.h"
@@ -19,6 +20,11 @@ namespace edgelog::connect {
 namespace {
 
 constexpr std::size_t nowhere = static_cast<std::size_t>(-1);
+
+bool is_one_of(Type type, std::initializer_list<Type> types) { return std::ranges::count(types, type) > 0; }
+
+// A sink may have added such a column for a field, and must not refuse the records that lack that field.
+bool is_type_of_a_field(Type type) { return is_one_of(type, {Type::text, Type::float64, Type::boolean, Type::json}); }
 
 class Layout {
  public:
@@ -33,10 +39,7 @@ class Layout {
     device_time_ = claim(device_time_column);
     device_clock_ = claim(device_clock_column);
     for (const std::string& name : rules.event_columns)
-      (name == "site"     ? site_
-       : name == "device" ? device_
-                          : event_time_) =
-          std::ranges::count(rules.shared_columns, name) > 0 ? position(name) : claim(name);
+      (name == "site" ? site_ : name == "device" ? device_ : event_time_) = take_event_column(name);
   }
 
   Sheet run() {
@@ -83,6 +86,13 @@ class Layout {
     claimed_.insert(place);
     used_[place] = true;
     return place;
+  }
+
+  // It gets its name in lower case too, so that a field "site" adds no second column beside "Site".
+  std::size_t take_event_column(const std::string& name) {
+    const Column* const column = event_column_in(table_, name);
+    if (column != nullptr && positions_.emplace(name, column - table_.data()).second) aliased_.insert(position(name));
+    return std::ranges::count(rules_.shared_columns, name) > 0 ? position(name) : claim(name);
   }
 
   void want_device_time() {
@@ -222,38 +232,57 @@ class Layout {
     const bool null = field.value.kind == Json::null;
     if (place == nowhere) return null || (key_ != nowhere && field.name == rules_.key && field.value.text == row.key);
     // Two fields whose names differ in case only share a column; the second one is kept beside it.
-    if (rules_.ignores_case && cells[slots_[place]].data != nullptr) return null;
+    if ((rules_.ignores_case || aliased_.contains(place)) && cells[slots_[place]].data != nullptr) return null;
     if (null) cells[slots_[place]] = {};
     const Fits fits = null ? Fits::yes : put(place, field.value, row, cells);
     return fits == Fits::yes || (fits == Fits::rounded && misfits_ == nowhere);
   }
 
-  // An owner's column for numbers may hold ids of its own, so only a text that is refused is a misfit.
-  bool put_name(std::size_t place, std::string_view name, const Row& row, Cell* cells) {
-    const Value value{Json::string, name, name};
-    if (!fit(table_[place], value)) return table_[place].type != Type::text;
-    return put(place, value, row, cells) != Fits::no;
+  bool put_text(std::size_t place, std::string_view text, const Row& row, Cell* cells) {
+    const Column& column = table_[place];
+    const std::string_view raw = column.type == Type::json ? keep(json::quoted(text)).text() : text;
+    return column.parts.empty() && put(place, {Json::string, text, raw}, row, cells) == Fits::yes;
   }
 
   // A time that the database rounded up would hide the next reading.
-  void put_event_time(const Row& row, std::int64_t ms, Cell* cells) {
+  bool put_event_time(const Row& row, std::int64_t ms, Cell* cells) {
     const Column& column = table_[event_time_];
-    if (column.scale.value_or(3) < 3 && (column.type == Type::timestamp || column.type == Type::timestamptz)) {
+    if (is_one_of(column.type, {Type::interval, Type::money, Type::other})) return false;  // fit() passes any text
+    if (!is_one_of(column.type, {Type::timestamptz, Type::timestamp, Type::date}))
+      return put_text(event_time_, time(event_time_, ms).text(), row, cells);
+    if (column.scale.value_or(3) < 3) {
       const std::int64_t step = column.scale == 0 ? 1000 : column.scale == 1 ? 100 : 10;
       ms -= (ms % step + step) % step;
     }
     const bool is_written = at_ != nowhere && ms == row.at_ms && table_[at_].type == column.type;
     cells[slots_[event_time_]] = is_written ? cells[slots_[at_]] : time(event_time_, ms);
+    return true;
   }
 
-  // Adds what does not fit to `misfits`. `places` are those of the row's fields.
-  void fill_event_columns(const Row& row, std::span<const std::size_t> places, Cell* cells,
-                          std::vector<Field>& misfits) {
+  // Returns a column whose type refuses its value, or adds that value to `misfits`. `places` are those of the fields.
+  const Column* fill_event_columns(const Row& row, std::span<const std::size_t> places, Cell* cells,
+                                   std::vector<Field>& misfits) {
     const auto is_free = [&](std::size_t place) { return fills(place, row) && std::ranges::count(places, place) == 0; };
+    const Column* refusing = nullptr;
+    const auto set_aside = [&](const Column& column, std::string_view text) {
+      misfits.push_back({column.name, {Json::string, {}, keep(json::quoted(text)).text()}});
+      if (!is_type_of_a_field(column.type)) refusing = &column;
+    };
     for (const auto& [place, name] : {std::pair{site_, row.site}, std::pair{device_, row.device}})
-      if (name && is_free(place) && !put_name(place, *name, row, cells))
-        misfits.push_back({table_[place].name, {Json::string, *name, keep(json::quoted(*name)).text()}});
-    if (row.event_ms && is_free(event_time_)) put_event_time(row, *row.event_ms, cells);
+      if (name && is_free(place) && !put_text(place, *name, row, cells)) set_aside(table_[place], *name);
+    if (row.event_ms && is_free(event_time_) && !put_event_time(row, *row.event_ms, cells))
+      set_aside(table_[event_time_], write_time(*row.event_ms, true));
+    return refusing;
+  }
+
+  static Refused refused_by_type(std::size_t index, const Column& column) {
+    const std::string name = folded(column.name, true);
+    return {index,
+            fmt::format("the column \"{}\" is {} and cannot hold the record's {}: make it {}, or rename it if it means "
+                        "something else",
+                        column.name, column.declared, name,
+                        name == "event_time" ? "a timestamp, or a bigint for milliseconds" : "text"),
+            true, true};
   }
 
   std::string misfit_reason(const Field& field) const {
@@ -290,7 +319,8 @@ class Layout {
     if (device_clock_ != nowhere && !row.device_clock.empty())
       put(device_clock_, {Json::string, row.device_clock, row.device_clock}, row, cells);
     std::vector<Field> misfits;
-    fill_event_columns(row, {places, row.fields.size()}, cells, misfits);
+    if (const Column* refusing = fill_event_columns(row, {places, row.fields.size()}, cells, misfits))
+      return refused_by_type(index, *refusing);
     for (std::size_t i = 0; i < row.fields.size(); ++i) {
       const auto& [name, value] = row.fields[i];
       if (value.kind == Json::string && has_nul(value.text))
@@ -321,6 +351,7 @@ class Layout {
   std::size_t site_ = nowhere, device_ = nowhere, event_time_ = nowhere;
   std::vector<std::string> special_;  // names of the columns that hold no field
   std::set<std::size_t> claimed_;     // their positions
+  std::set<std::size_t> aliased_;     // columns that two spellings name, although the database tells them apart
   std::vector<Cell> blank_;           // a row without fields
   std::vector<std::pair<std::string_view, std::size_t>> guesses_;
   std::vector<std::size_t> places_;  // of every field of every row, one after another

@@ -55,7 +55,8 @@ struct Cell {
 struct Refused {
   std::size_t row;
   std::string reason;
-  bool misfit = false;  // another table could take it
+  bool misfit = false;   // another table could take it
+  bool by_type = false;  // of one of rules.event_columns, which may refuse every record
 };
 
 struct Sheet {

@@ -40,18 +40,20 @@ RowEvents::RowEvents(const Description& table, const TableRules& rules, const st
 // The sink fills `site` and `device` from the key, but a result's own fields win there, as they do in the lake.
 std::optional<RowEvents::Role> RowEvents::role_of(const Column& column, const Description& table,
                                                   const TableRules& rules) const {
-  const std::string name = folded(column.name, rules.ignores_case);
+  const std::string name = folded(column.name, rules.ignores_case), lower = text::lower_case(column.name);
   const std::vector<std::pair<std::string, Role>> roles{{rules.key, Role::key},
                                                         {rules.at, Role::timestamp},
                                                         {rules.misfits, Role::misfits},
-                                                        {"event_time", Role::event_time},
                                                         {device_time_column, Role::device_time},
                                                         {device_clock_column, Role::clock},
                                                         {query_column, Role::query},
                                                         {import_column, Role::import}};
   for (const auto& [its_name, role] : roles)
     if (folded(its_name, rules.ignores_case) == name) return role;
-  const bool repeats_key = !has_results_ && std::ranges::count(table.own.value_or(OwnTable{}).event_columns, name) > 0;
+  const bool is_filled = event_column_in(table.columns, lower) == &column;
+  if (is_filled && lower == "event_time") return Role::event_time;
+  const bool repeats_key =
+      is_filled && !has_results_ && std::ranges::count(table.own.value_or(OwnTable{}).event_columns, lower) > 0;
   return repeats_key || name == uncertain_column ? std::nullopt : std::optional(Role::field);
 }
 

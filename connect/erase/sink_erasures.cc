@@ -39,7 +39,7 @@ void SinkErasures::restart() {
 }
 
 // A search may take long, so one that keeps failing is repeated ever more rarely, until there is a new request.
-void SinkErasures::obey() {
+void SinkErasures::obey(const RestoreRows& restore) {
   if (io::boottime_now() < read_at_) return;
   if (!requests_.read_on()) {
     read_at_ = io::boottime_now() + seconds(5);
@@ -47,7 +47,7 @@ void SinkErasures::obey() {
   }
   if (tried_edition_ == requests_.edition() && io::boottime_now() < retry_at_) return;
   if (std::exchange(tried_edition_, requests_.edition()) != requests_.edition()) retry_pause_ = seconds(2);
-  const Status obeyed = obey_all();
+  const Status obeyed = obey_all(restore);
   retry_at_ = obeyed ? never : io::boottime_now() + retry_pause_;
   if (obeyed || stop_) return;
   LOG(warning, "{}: cannot obey a request to erase: {}; retrying in {} s", sink_.name, obeyed.error().what,
@@ -55,12 +55,13 @@ void SinkErasures::obey() {
   retry_pause_ = std::min(Duration{2 * retry_pause_.value()}, seconds(600));
 }
 
-Status SinkErasures::obey_all() {
+Status SinkErasures::obey_all(const RestoreRows& restore) {
   std::map<std::string, Task> tasks;
   for (const Place& place : reader_.assigned())
     tasks[place.topic].reports.push_back({sink_.name, place.topic, place.partition, sink_.target});
   Status status = Ok{};
   for (auto& [topic, task] : tasks) {
+    task.restore = restore;
     task.requests = requests_.of_topic(topic);
     std::erase_if(task.requests, std::not_fn(deletes_stored_rows));
     if (task.requests.empty()) continue;
@@ -103,10 +104,17 @@ Status SinkErasures::obey_in_table(Task& task) {
     report.files_step = sink_.store->stored_rows()->files_step(table);
     report.other_topics = *others;
   }
+  return erase_and_undo(task, *description);
+}
+
+// The failure of one does not hold up the other.
+Status SinkErasures::erase_and_undo(Task& task, const Description& description) {
   // A table of latest rows has never taken imported history, except replayed events, which it marks.
-  if (!sink_.is_latest || std::ranges::count(description->columns, import_column, &Column::name) > 0)
-    TRY(erase(task, *description, true));
-  return erase(task, *description, false);
+  const bool may_have_imports =
+      !sink_.is_latest || std::ranges::count(description.columns, import_column, &Column::name) > 0;
+  const Status erased = erase(task, description, false);
+  const Status undone = may_have_imports ? erase(task, description, true) : Ok{};
+  return erased ? undone : erased;
 }
 
 // Another sink may write the same table, and this one may have had further topics.
@@ -142,6 +150,7 @@ Status SinkErasures::erase(Task& task, const Description& description, bool undo
   if (eraser.has_work()) static_cast<void>(publish(task));  // The rows must go even if nobody can be told.
   const auto obeyed = eraser.run();
   TRY(obeyed);
+  if (undoes && sink_.is_latest) TRY(task.restore(task.reports.front().topic));
   return note(task, *obeyed, eraser.has_work());
 }
 

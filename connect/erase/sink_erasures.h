@@ -23,7 +23,7 @@ class SinkErasures final : public Erasures {
       : sink_(std::move(sink)), cluster_(std::move(login)), reader_(reader), stop_(stop) {}
 
   void restart() override;
-  void obey() override;
+  void obey(const RestoreRows& restore) override;
   Result<RecordSet> covered(const std::vector<Record>& records) override { return requests_.covered(reader_, records); }
 
  private:
@@ -31,12 +31,14 @@ class SinkErasures final : public Erasures {
   struct Task {
     std::vector<ops::SinkReport> reports;
     std::vector<lake::Request> requests;
+    RestoreRows restore = {};
     std::map<Place, Stored> notes = {};
     std::map<Place, ops::ObeyedRequest> obeyed = {};  // by the places of their notes
   };
-  Status obey_all();
+  Status obey_all(const RestoreRows& restore);
   Status obey_task(Task& task);
   Status obey_in_table(Task& task);
+  Status erase_and_undo(Task& task, const Description& description);
   Status erase(Task& task, const Description& description, bool undoes);
   Status note(Task& task, const std::vector<ops::ObeyedRequest>& obeyed, bool is_stored);
   Result<std::vector<std::string>> other_topics_of(const ops::SinkReport& report);

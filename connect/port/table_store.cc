@@ -2,7 +2,6 @@
 
 #include "common/base/hash.h"
 #include "common/text/iso8601.h"
-#include "connect/core/event_columns.h"
 
 namespace edgelog::connect {
 

@@ -13,6 +13,7 @@
 #include <vector>
 
 #include "common/base/result.h"
+#include "connect/core/event_columns.h"
 #include "connect/core/row.h"
 #include "connect/core/sheet.h"
 #include "connect/port/log.h"
@@ -122,6 +123,7 @@ struct TimesQuestion {
   std::string table;
   std::vector<std::string_view> keys;
   bool has_clock = false, has_uncertain = false;  // the columns device_clock_column and uncertain_column
+  std::string time_column = "event_time";         // as the table spells it
 
   // SQL that every database understands.
   std::string by_device() const { return has_clock ? std::string(device_clock_column) + " = 'ok'" : "false"; }

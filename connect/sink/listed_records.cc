@@ -10,6 +10,20 @@
 namespace edgelog::connect {
 namespace {
 
+// Waits until the reader has passed `position`, and returns its new one.
+Result<std::int64_t> read_on(LogReader& reader, const Place& place, std::int64_t position,
+                             const std::function<bool()>& going_on, std::vector<Record>& records) {
+  constexpr int polls_max = 100;
+  const std::uint64_t generation = reader.generation();
+  for (int polls = 0; polls < polls_max && going_on(); ++polls) {
+    reader.poll(1'000, 8 << 20, milliseconds(200), records);
+    if (generation != reader.generation()) return Error{Code::closed, "the partitions have changed"};
+    if (const std::int64_t now = reader.positions().at(place); now > position) return now;
+  }
+  return Error{Code::timeout, fmt::format("{}-{}: offset {} cannot be fetched. {}", place.topic, place.partition,
+                                          position, reader.problem())};
+}
+
 class ListedFetcher {
  public:
   ListedFetcher(LogReader& reader, const Fetch& fetch) : reader_(reader), fetch_(fetch) {}
@@ -19,11 +33,9 @@ class ListedFetcher {
   bool is_replaced_by(const Record& earlier, const Record& later) const;
   void take(Record record);
   std::optional<std::int64_t> next_wanted(std::int64_t position) const;
-  Result<std::int64_t> read_on(std::int64_t position);
 
   LogReader& reader_;
   const Fetch& fetch_;
-  const std::uint64_t generation_ = reader_.generation();
   Fetched fetched_;
   std::multimap<std::optional<std::string_view>, std::size_t> replaceable_;  // indexes in fetched_.records, by key
 };
@@ -60,20 +72,6 @@ std::optional<std::int64_t> ListedFetcher::next_wanted(std::int64_t position) co
   return wanted < fetch_.end ? std::optional(wanted) : std::nullopt;
 }
 
-// Returns the new position.
-Result<std::int64_t> ListedFetcher::read_on(std::int64_t position) {
-  constexpr int polls_max = 100;
-  for (int polls = 0; polls < polls_max && fetch_.going_on(); ++polls) {
-    std::vector<Record> records;
-    reader_.poll(1'000, 8 << 20, milliseconds(200), records);
-    if (generation_ != reader_.generation()) return Error{Code::closed, "the partitions have changed"};
-    for (Record& record : records) take(std::move(record));
-    if (const std::int64_t now = reader_.positions().at(fetch_.place); now > position) return now;
-  }
-  return Error{Code::timeout, fmt::format("{}-{}: offset {} cannot be fetched. {}", fetch_.place.topic,
-                                          fetch_.place.partition, position, reader_.problem())};
-}
-
 // A seek can wait half a second behind a fetch, which is the time that it takes to read many records.
 Result<Fetched> ListedFetcher::run() {
   constexpr std::int64_t seek_distance = 20'000;
@@ -86,8 +84,10 @@ Result<Fetched> ListedFetcher::run() {
       TRY(reader_.read_from({{fetch_.place, *wanted}}));
       position = wanted;
     }
-    const auto reached = read_on(*position);
+    std::vector<Record> records;
+    const auto reached = read_on(reader_, fetch_.place, *position, fetch_.going_on, records);
     TRY(reached);
+    for (Record& record : records) take(std::move(record));
     position = *reached;
   }
   std::erase_if(fetched_.records, [&](const Record& record) { return fetched_.superseded.contains(record.offset); });
@@ -114,5 +114,21 @@ std::optional<char> fate_of_unassigned(LogReader& reader, const std::vector<std:
 }
 
 Result<Fetched> fetch_listed(LogReader& reader, const Fetch& fetch) { return ListedFetcher(reader, fetch).run(); }
+
+Status read_partition(LogReader& reader, const Place& place, std::int64_t end, const std::function<bool()>& going_on,
+                      const std::function<Status(std::vector<Record>&)>& take) {
+  const auto ends = reader.ends(place);
+  TRY(ends);
+  TRY(reader.read_from({{place, ends->first}}));
+  for (std::int64_t position = ends->first; position < std::min(end, ends->end);) {
+    std::vector<Record> records;
+    const auto reached = read_on(reader, place, position, going_on, records);
+    TRY(reached);
+    std::erase_if(records, [&](const Record& record) { return record.offset >= end; });
+    TRY(take(records));
+    position = *reached;
+  }
+  return Ok{};
+}
 
 }  // namespace edgelog::connect

@@ -36,4 +36,8 @@ std::optional<char> fate_of_unassigned(LogReader& reader, const std::vector<std:
 // Where records can be replaced, it reads everything up to the end.
 Result<Fetched> fetch_listed(LogReader& reader, const Fetch& fetch);
 
+// Passes on all that the log still has of a partition before `end`, in order, some records at a time.
+Status read_partition(LogReader& reader, const Place& place, std::int64_t end, const std::function<bool()>& going_on,
+                      const std::function<Status(std::vector<Record>&)>& take);
+
 }  // namespace edgelog::connect

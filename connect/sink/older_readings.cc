@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <set>
 
+#include "connect/core/event_columns.h"
+
 namespace edgelog::connect {
 namespace {
 
@@ -45,23 +47,34 @@ void note_as_stored(const DatedRecord& reading, StoredTimes& times) {
 
 bool has_event_time(const TableRules& rules) { return std::ranges::count(rules.event_columns, "event_time") > 0; }
 
+bool is_older_than_noted(const LogReader& reader, const Record& record, const StoredTimes& times) {
+  return is_older_reading(dated_record(reader, record, false), times);
+}
+
+void note_reading(const LogReader& reader, const Record& record, StoredTimes& times) {
+  note_as_stored(dated_record(reader, record, false), times);
+}
+
 Outcome drop_older_readings(TableStore& store, const LogReader& reader, const std::string& table,
                             const std::vector<Column>& columns, const TableRules& rules,
-                            std::vector<const Record*>& records) {
+                            std::vector<const Record*>& records, bool again) {
   const bool shared = std::ranges::count(rules.shared_columns, "event_time") > 0;
   std::vector<DatedRecord> readings;
   std::set<std::string_view> keys;
   for (const Record* record : records) {
     if (is_imported(reader, *record)) continue;  // It is never written to such a table.
-    if (readings.emplace_back(dated_record(reader, *record, shared)).may_be_late()) keys.insert(*record->key);
+    DatedRecord& reading = readings.emplace_back(dated_record(reader, *record, shared));
+    reading.replayed |= again;
+    if (reading.may_be_late()) keys.insert(*record->key);
   }
   std::erase_if(keys, [](std::string_view key) { return !text::is_utf8(key) || key.find('\0') != key.npos; });
   if (keys.empty()) return {};
 
   const auto has = [&](const char* name) { return std::ranges::count(columns, name, &Column::name) > 0; };
   StoredTimes times;
-  Outcome read =
-      store.read_times({table, {keys.begin(), keys.end()}, has(device_clock_column), has(uncertain_column)}, times);
+  TimesQuestion question{table, {keys.begin(), keys.end()}, has(device_clock_column), has(uncertain_column)};
+  question.time_column = event_column_in(columns, "event_time")->name;
+  Outcome read = store.read_times(question, times);
   if (read.write_status != WriteStatus::written) return read;
   records.clear();
   for (const DatedRecord& reading : readings) {

@@ -68,7 +68,7 @@ void Sink::step() {
   gather();
   if (assignment_generation_ != reader_.generation() || waits_out_outage() || !check_identity()) return;
   if (records_.empty() && !probe_database()) return;
-  erasures_.obey();
+  if (!obey_erasures()) return;
   if (const auto status = write(); !status) return pause(status.error());
   health_.note(writer_.notice());
   look_at_stopped();

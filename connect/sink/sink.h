@@ -35,6 +35,8 @@ class Sink {
   const std::map<Place, std::int64_t>& stored() const { return stored_; }
 
  private:
+  using Keys = std::set<std::string, std::less<>>;
+
   Status begin();
   Status begin_place(const Place& place, const std::map<Place, Stored>& known,
                      std::vector<std::pair<Place, std::int64_t>>& from);
@@ -61,6 +63,14 @@ class Sink {
   Status work_on_partition(Replay& replay, std::int32_t partition, const Stored& progress);
   Status replay_part(const Place& place, std::span<const ListedRecord> part, std::int64_t base, std::string& fates);
   Status open_row(const Place& row, std::int64_t next);
+
+  // False if it has used the reader, after which the sink begins again.
+  bool obey_erasures();
+  Status restore_rows(const std::string& topic);
+  Status read_written(const Place& place, const std::function<Status(std::vector<Record>&)>& take);
+  Status find_undone_keys(const Place& place, Keys& keys);
+  Result<std::vector<ListedRecord>> find_latest(const Place& place, const Keys& keys);
+  Status restore_from(const Place& place, const Keys& keys);
 
   SinkSettings settings_;
   LogReader& reader_;

@@ -20,6 +20,11 @@ constexpr std::size_t refusals_in_a_row = 20, probes_max = 32;
 
 std::string accepting_mark(const Description& table) { return fmt::format(" {:x}", fnv1a(table.version)); }
 
+Blame blame_for(const Refused& refused) {
+  if (refused.by_type) return Blame::either;
+  return refused.misfit ? Blame::likely_record : Blame::record;
+}
+
 }  // namespace
 
 std::string signature_of(const Record& record) {
@@ -153,9 +158,11 @@ Status TableWriter::write_part(Table& table, Records records) {
 Status TableWriter::blame(Table& table, Records record, const Outcome& outcome) {
   const bool own_values =
       !batch_.rows().empty() && has_value_for_any(batch_.rows().front(), outcome.columns, store_.rules());
-  if (outcome.blame == Blame::record || own_values || settings_.blame_records || replaying_ != nullptr)
+  if (outcome.blame == Blame::record || own_values || settings_.blame_records || replaying_ != nullptr ||
+      has_letter(*record.front()))
     return refuse(*record.front(), outcome.reason);
-  if (outcome.blame == Blame::table) return Error{Code::io, outcome.reason};
+  // A table that refuses a row which it once had has changed.
+  if (outcome.blame == Blame::table || restoring_) return Error{Code::io, outcome.reason};
   const Records later =
       Records(table.records).subspan(static_cast<std::size_t>(record.data() - table.records.data()) + 1);
   if (table.credit > 0) {
@@ -220,6 +227,10 @@ Status TableWriter::refuse(const Record& record, const std::string& reason) {
   const Place& place = reader_.place(record.place);
   // The database refuses even the transaction without this record.
   if (dead_.contains({place, record.offset})) return Error{Code::io, reason};
+  if (has_letter(record)) {
+    dead_.insert({place, record.offset});
+    return Ok{};
+  }
   TRY(dead_letters_.add(record, place, "TASK_PUT", reason));
   dead_.insert({place, record.offset});
   report_.dead_letters.add();
@@ -241,6 +252,10 @@ refill::LostReads TableWriter::reads_after(const Place& place, Records records) 
 
 std::vector<Advance> TableWriter::advances(const Table& table, Records records, const std::string& mark) const {
   if (replaying_ != nullptr) return {advance_in_replay(records)};
+  if (restoring_) {
+    const Place& read = reader_.place(records.front()->place);
+    return {{read, stored_.at(read), stored_.at(read)}};  // It still fences a worker that has lost the partition.
+  }
   std::map<std::uint32_t, std::vector<const Record*>> by_place;
   for (const Record* record : records) by_place[record->place].push_back(record);
   std::vector<Advance> moves;
@@ -344,7 +359,8 @@ Outcome TableWriter::lay_out_rows(Table& table, Records records, Sheet& sheet, R
   const TableRules rules = rules_for(table);
   const std::size_t offered = alive.size();
   if (settings_.latest && !settings_.unwrap && has_event_time(rules)) {
-    Outcome dropped = drop_older_readings(store_, reader_, table.name, table.description.columns, rules, alive);
+    Outcome dropped =
+        drop_older_readings(store_, reader_, table.name, table.description.columns, rules, alive, restoring_);
     if (dropped.write_status != WriteStatus::written) return dropped;
   }
   batch_.read(alive, table.description.columns, rules);
@@ -362,7 +378,7 @@ Outcome TableWriter::lay_out_rows(Table& table, Records records, Sheet& sheet, R
   if (!same || !sheet.missing.empty())
     return {WriteStatus::changed, fmt::format("table {} is being altered", table.name)};
   const Refused& refused = sheet.refused.front();
-  return {WriteStatus::rejected, refused.reason, refused.misfit ? Blame::likely_record : Blame::record};
+  return {WriteStatus::rejected, refused.reason, blame_for(refused)};
 }
 
 Outcome TableWriter::try_write(Table& table, Records records, bool probe) {
@@ -396,6 +412,7 @@ Outcome TableWriter::try_write(Table& table, Records records, bool probe) {
 void TableWriter::note_written(Table& table, Records records, const std::vector<Advance>& moves, const Sheet& sheet) {
   const std::size_t dead = dead_.size();
   for (const Advance& move : moves) {
+    if (restoring_) continue;
     stored_[move.place] = move.after;
     lost_reads_[move.place] = lost_reads_in(move.last_record);
     recall_rejected(move.place, move.last_record);

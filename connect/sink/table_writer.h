@@ -80,6 +80,9 @@ class TableWriter {
   bool may_have_rejected(const Place& place, std::int64_t offset) const;
   // As write(), but a table that refuses a record is never waited for, and results delete no rows a second time.
   Status replay(const std::vector<Record>& records, RecordSet erased, Replaying& replaying);
+  // Writes records of one partition that the table has had before. It moves no offset, replaces no newer row, and
+  // repeats no dead letter.
+  Status restore(const std::vector<Record>& records, RecordSet erased);
 
   // Not empty once a table has got the history of results, or a limit has kept fields from their columns.
   const std::string& notice() const { return notice_; }
@@ -130,9 +133,14 @@ class TableWriter {
   Result<bool> refuses_accepted(Table& table);
   Result<bool> accepts_any(Table& table, Records records);
   Status refuse(const Record& record, const std::string& reason);
+  // Whether it is being restored, and may have been refused before.
+  bool has_letter(const Record& record) const {
+    return restoring_ && may_have_rejected(reader_.place(record.place), record.offset);
+  }
   refill::LostReads reads_after(const Place& place, Records records) const;
   std::vector<Advance> advances(const Table& table, Records records, const std::string& mark) const;
   Advance advance_in_replay(Records records) const;
+  Status write_again(const std::vector<Record>& records, RecordSet erased);
   std::string rejected_word(const Place& place, std::int64_t next) const;
 
   const SinkSettings& settings_;
@@ -150,6 +158,7 @@ class TableWriter {
   std::map<Place, refill::LostReads> lost_reads_;
   std::map<Place, Rejected> rejected_;
   Replaying* replaying_ = nullptr;                 // during replay()
+  bool restoring_ = false;                         // during restore()
   std::set<std::pair<Place, std::int64_t>> dead_;  // dead letters that are written, but not yet their batch
   std::size_t searches_ = 0;                       // varies the records that accepts_any() tries
 };

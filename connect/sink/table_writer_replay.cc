@@ -1,4 +1,4 @@
-// The part of TableWriter that notes its rejections, and writes those records when they are replayed.
+// The part of TableWriter that notes its rejections, and writes records a second time.
 #include "connect/sink/table_writer.h"
 
 namespace edgelog::connect {
@@ -15,11 +15,23 @@ std::string TableWriter::rejected_word(const Place& place, std::int64_t next) co
 }
 
 // A record that is rejected again must be tried anew by the next request.
+Status TableWriter::write_again(const std::vector<Record>& records, RecordSet erased) {
+  Status status = write(records, std::move(erased));
+  for (const Record& record : records) dead_.erase({reader_.place(record.place), record.offset});
+  return status;
+}
+
+Status TableWriter::restore(const std::vector<Record>& records, RecordSet erased) {
+  restoring_ = true;
+  Status status = write_again(records, std::move(erased));
+  restoring_ = false;
+  return status;
+}
+
 Status TableWriter::replay(const std::vector<Record>& records, RecordSet erased, Replaying& replaying) {
   replaying_ = &replaying;
-  Status status = write(records, std::move(erased));
+  Status status = write_again(records, std::move(erased));
   replaying_ = nullptr;
-  for (const Record& record : records) dead_.erase({reader_.place(record.place), record.offset});
   return status;
 }
 

@@ -53,7 +53,7 @@ bool WebhookSink::gives_up(const Webhook::Reply& reply, const Place& place) {
 Status WebhookSink::run(const std::atomic<bool>& stop) {
   while (!stop) {
     TRY(reader_.usable());
-    if (reader_.problem().empty()) erasures_.obey();
+    if (reader_.problem().empty()) erasures_.obey({});
     if (assignment_generation_ != reader_.generation() || !replays(stop)) step(stop);
   }
   return Ok{};

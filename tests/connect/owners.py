@@ -2,6 +2,7 @@
 
 import json
 import os
+import re
 import sqlite3
 import threading
 from contextlib import closing
@@ -127,6 +128,42 @@ def an_owners_table_gets_site_device_and_time(world: Connectors, database: Datab
         ['3', '', 'c', '2023-11-14 22:13:20', {'site': 'long'}],
     ], rows
     assert database.sql('SELECT DISTINCT site FROM made') == [['own']] and 'edgelog_tables' not in database.tables()
+
+
+def a_column_that_cannot_hold_its_value_stops_the_sink(world: Connectors, database: Database) -> None:
+    """Until the owner follows the advice. A name in another case is filled, and still keeps a late reading out."""
+    columns = 'key text PRIMARY KEY, misfits text, n int, "Site" text'
+    database.sql(f"""CREATE TABLE timed ({columns}, device text, "Event_Time" integer);
+        CREATE TABLE named ({columns}, device integer, event_time bigint)""")
+    in_file(world, f'CREATE TABLE named ({columns}, device integer, event_time integer)')
+    world.create('climate')
+
+    def send(n: int, key: str, ms: int) -> None:
+        world.produce('climate', [{'key': key, 'value': json.dumps({'n': n}), 'headers': dated(ms)}])
+
+    send(0, 'ams/a', START)
+    worker = world.worker(
+        ''.join(sink(database, name=table, table=table, rows='latest') for table in ('timed', 'named'))
+        + file_sink(world, 'climate', 'table = "named"\nrows = "latest"')
+    ).start()
+    for name, column, remedy in (('timed', 'Event_Time', 'a timestamp'), ('named', 'device', 'text'), ('file', 'device', 'text')):
+        advice = re.compile(f'"{column}" is int.* make it {remedy}', re.IGNORECASE)
+        world.wait(lambda name=name, advice=advice: bool(advice.search(worker.reason(name))), f'{name} names the remedy')
+        assert (worker.state(name), worker.metric('records_total', name)) == ('waiting', 0)
+    database.sql(
+        database.pick(
+            'ALTER TABLE timed ALTER "Event_Time" TYPE bigint; ALTER TABLE named ALTER device TYPE text',
+            'ALTER TABLE timed MODIFY "Event_Time" bigint; ALTER TABLE named MODIFY device text',
+        )
+    )
+    in_file(world, 'ALTER TABLE named RENAME device TO device_number')
+    written(world, worker, timed=1, named=1, file=1)
+    send(1, 'ams/a', START - HOUR)
+    written(world, worker, timed=2, named=2, file=2)
+    for table, time in (('timed', '"Event_Time"'), ('named', 'event_time')):
+        assert database.sql(f'SELECT n, "Site", device, {time}, misfits FROM {table}') == [['0', 'ams', 'a', str(START), '']]
+    assert in_file(world, 'SELECT n, Site, device_number, event_time, misfits FROM named') == [(0, 'ams', None, START, None)]
+    assert [worker.metric('dead_letters_total', name) for name in ('timed', 'named', 'file')] == [0, 0, 0]
 
 
 def move_to_tokyo(database: Database) -> None:
@@ -319,6 +356,7 @@ def a_sources_topic_forgets_deleted_rows(world: Connectors, postgres: Postgres) 
 ALL = [
     rows_stay_complete_while_the_owner_alters_the_table,
     an_owners_table_gets_site_device_and_time,
+    a_column_that_cannot_hold_its_value_stops_the_sink,
     a_sink_keeps_the_servers_zone_and_its_own_times_in_utc,
     defaults_keep_the_servers_zone_beside_times_that_lack_one,
     a_paused_server_leaves_the_originals_database_alone,

@@ -4,6 +4,7 @@ import json
 import time
 
 from confluent_kafka.admin import AdminClient, ConfigResource
+from procs import write_text
 
 from tests.connect.databases import Database
 from tests.connect.erasures import CARD, EARLIER_MS, entry, erase, numbers
@@ -145,6 +146,65 @@ def a_mappings_replayed_event_is_a_late_one(world: Connectors, database: Databas
     world.expect(lambda: (numbers(database, 'doors'), numbers(database, 'lasts')), ([0, 1, 2, 3, 4], [1, 2]))
 
 
+def an_undone_replay_gives_the_latest_rows_back(world: Connectors, database: Database) -> None:
+    """Each key has a story, in which the replayed record is 9 and the row that still counts is 1."""
+
+    def record(n: int | None, key: str, minute: int, import_id: str = '', card: str = 'x') -> dict[str, object]:
+        headers = {'edgelog.clock': 'ok', 'edgelog.time': str(EARLIER_MS + minute * 60_000)}
+        return {
+            **entry(n or 0, card, f'ams/{key}', EARLIER_MS // 10 * 10 + 1_800_000),
+            **({'value': None} if n is None else {}),
+            'headers': headers | ({'edgelog.import': import_id} if import_id else {}),
+        }
+
+    def rows() -> dict[str, int]:
+        found = database.sql('SELECT device, n FROM doors') if numbers(database, 'doors') else []
+        return {device: int(float(n)) for device, n in found}
+
+    undone, kept = 'r' + '1' * 15, 'r' + '2' * 15
+    stories = {
+        'replaced': [(0, 0), (1, 1), (9, 5, undone)],
+        'late_before': [(1, 2), (0, 1), (9, 5, undone)],
+        'late_after': [(0, 0), (9, 5, undone), (1, 3)],
+        'other_replay': [(0, 0), (1, 1, kept), (9, 5, undone)],
+        'imported': [(1, 0), (0, 1, 'a1'), (9, 5, undone)],
+        'erased': [(1, 0), (0, 1, '', CARD), (9, 5, undone)],
+        'rejected': [(1, 0), 'no JSON', (9, 5, undone)],
+        'deleted': [(0, 0), (None, 1), (9, 5, undone)],
+        'only': [(9, 5, undone)],
+        'newer': [(0, 0), (9, 5, undone), (1, 6)],
+    }
+    world.create('doors', 2)
+    for number, (key, story) in enumerate(stories.items()):
+        records = [(f'ams/{key}', one) if isinstance(one, str) else record(one[0], key, *one[1:]) for one in story]
+        world.produce('doors', records, number % 2)
+    worker = world.worker(sink(database, 'doors', 'doors', rows='latest', batch=1)).start()
+    world.expect(rows, dict.fromkeys(stories, 9) | {'newer': 1})
+    erase(world, 'doors', '--where', f'card={CARD}')
+
+    # An import leaves the rows alone, and so does its undo. Its record then stands in for that of the replay.
+    file = write_text(world.folder / 'past.json', json.dumps({'time': 1_122_163_200, 'device': 'newer', 'n': 7}))
+    world.run('import', file, '--site', 'ams', '--topic', 'doors', '--yes')
+    [(name, value)] = {key: value for key, value, _ in world.read('edgelog.watch') if key.startswith('import/')}.items()
+    world.produce('edgelog.watch', [(f'import/{undone}', json.loads(value))])
+    world.run('import', '--undo', name.removeprefix('import/'), '--yes')
+    assert rows() == dict.fromkeys(stories, 9) | {'newer': 1}
+
+    wanted = dict.fromkeys(stories.keys() - {'deleted', 'only'}, 1)
+    for _ in range(2):
+        assert 'Erased 9 rows from table doors' in world.run('import', '--undo', undone, '--yes').stdout
+        assert rows() == wanted, rows()
+
+    # A kill after the deletion leaves neither the rows nor a note.
+    worker.process.kill()
+    database.sql("DELETE FROM doors WHERE device <> 'newer'")
+    database.sql("DELETE FROM edgelog_offsets WHERE topic LIKE 'erased/%'")
+    world.produce('doors', [record(2, 'next', 7)], 0)
+    worker.start()
+    world.expect(rows, wanted | {'next': 2})
+    assert len(world.dead_letters('doors')) == 1
+
+
 def a_webhook_gets_its_dead_letters_again_but_no_old_alarm(world: Connectors, _: Database) -> None:
     world.create('doors')
     world.produce('doors', [entry(0, 'x'), entry(1, 'x'), {**entry(2, 'x'), 'headers': {'edgelog.alarm': 'forced'}}])
@@ -163,5 +223,6 @@ ALL = [
     two_workers_share_a_replay_and_an_erasure,
     a_replay_takes_no_table_back,
     a_mappings_replayed_event_is_a_late_one,
+    an_undone_replay_gives_the_latest_rows_back,
     a_webhook_gets_its_dead_letters_again_but_no_old_alarm,
 ]

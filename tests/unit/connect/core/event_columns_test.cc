@@ -46,12 +46,46 @@ TEST(EventColumns, AreFoundByTheirNames) {
   EXPECT_THAT(rules.shared_columns, ElementsAre("device"));
 }
 
-TEST(EventColumns, ThatCannotBeFilledAreLeftAlone) {
-  TableRules rules{.key = "device"};
+TEST(EventColumns, ThatHaveAnotherUseAreLeftAlone) {
+  TableRules rules{.key = "device", .at = "Event_Time"};
   find_event_columns(
-      {{.name = "site", .type = Type::text, .generated = true}, {"device", Type::text}, {"event_time", Type::int32}},
+      {{.name = "site", .type = Type::text, .generated = true}, {"device", Type::text}, {"Event_Time", Type::int64}},
       {}, rules);
   EXPECT_THAT(rules.event_columns, ElementsAre());
+}
+
+Sheet event_in(const std::vector<Column>& columns, std::vector<Field> fields = {}) {
+  TableRules rules;
+  find_event_columns(columns, {}, rules);
+  const std::vector<Row> events{
+      {.key = "ams/door", .fields = std::move(fields), .site = "ams", .device = "door", .event_ms = 1'700'000'000'000}};
+  return lay_out(events, columns, rules, false);
+}
+
+// Only the database knows whether a name fits `interval`, `money` or `other`, and it gets to see it.
+TEST(EventColumns, OfAnyTypeAreFilledOrKeptAsMisfitsOrRefuseTheRow) {
+  for (const char* name : {"site", "Device", "EVENT_TIME"})
+    for (int type = 0; type <= static_cast<int>(Type::other); ++type) {
+      const Sheet sheet = event_in({{name, static_cast<Type>(type)}, {"misfits", Type::json}});
+      const bool is_refused = !sheet.refused.empty() && sheet.refused[0].by_type;
+      const bool is_filled = sheet.cells.size() == 2 && sheet.cells[0].data != nullptr;
+      EXPECT_EQ(is_refused + is_filled + sheet.misfits, 1U) << name << " of type " << type;
+    }
+}
+
+TEST(EventColumns, ThatASinkMayHaveAddedForAFieldRefuseNoRow) {
+  const Sheet sheet = event_in({{"site", Type::json}, {"device", Type::float64}, {"misfits", Type::json}});
+  ASSERT_EQ(sheet.cells.size(), 3U);
+  EXPECT_EQ(sheet.cells[0].text(), R"("ams")");
+  EXPECT_EQ(sheet.cells[2].text(), R"({"device":"door"})");
+}
+
+TEST(EventColumns, InAnotherCaseTakeOneFieldOfEitherSpelling) {
+  const Sheet sheet = event_in({{"Site", Type::text}, {"misfits", Type::json}},
+                               {{"site", {Json::number, "1", "1"}}, {"Site", {Json::number, "2", "2"}}});
+  ASSERT_EQ(sheet.cells.size(), 2U);
+  EXPECT_EQ(sheet.cells[0].text(), "1");
+  EXPECT_EQ(sheet.cells[1].text(), R"({"Site":2})");
 }
 
 TEST(EventColumns, AFieldOfAnEventMovesAside) {
