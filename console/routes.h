@@ -1,5 +1,5 @@
 #pragma once
-// The routes of the API, each with the rule for who may use it. docs/use/console.md lists paths and parameters.
+// The routes of the API, each with the rule for who may use it. docs/reference/api.md lists paths and parameters.
 #include <span>
 
 #include "console/visit.h"

@@ -80,7 +80,7 @@ class Partition {
   // `batch`: exactly one v2 batch, checked by the caller (lengths, CRC, records, timestamps). Its base offset
   // and leader epoch are stamped in place. Errors: 2 CORRUPT_MESSAGE (not one whole batch), 7 REQUEST_TIMED_OUT
   // (too much waits for the disk), 10 MESSAGE_TOO_LARGE, 18 RECORD_LIST_TOO_LARGE, 45 and 47 (producer rules,
-  // kafka-protocol.md 3.5), 56 (damaged, or no space). After an append the caller's turn ends with
+  // producers/producers.h), 56 (damaged, or no space). After an append the caller's turn ends with
   // Store::end_of_turn().
   AppendResult append(MutableBytes batch, Appender appender, WallMillis wall);
 
@@ -109,7 +109,7 @@ class Partition {
 
   // Goes up with every election, and so with every start of a node that is alone; never back.
   LeaderEpoch leader_epoch() const;
-  // OffsetForLeaderEpoch, kafka-protocol.md 3.7: the largest epoch <= `epoch` and where it ends; -1/-1: unknown.
+  // OffsetForLeaderEpoch (KIP-279): the largest epoch <= `epoch` and where it ends; -1/-1: unknown.
   EpochEnd end_offset_for_epoch(LeaderEpoch epoch) const;
   LeaderEpoch epoch_at(Offset offset) const;  // of the batch at this offset; -1: none known
 

@@ -1,7 +1,7 @@
 #pragma once
 // What a partition remembers of its idempotent producers: per id the epoch, the last sequence and the last
 // five batches, so that a batch that comes again is answered with its old offset and a hole is refused
-// (kafka-protocol.md 3.5; KIP-98, KIP-360). A pure function of the batches applied and the horizons, in
+// (KIP-98, KIP-360). A pure function of the batches applied and the horizons, in
 // order: replicas and a recovered log agree byte for byte. Shard thread only.
 #include <array>
 #include <cstddef>

@@ -1,6 +1,7 @@
 #pragma once
 // The columns `site`, `device` and `event_time`, which mean the same in the lake, in sinks, in queries, in
-// `consume --csv` and in the console. docs/use/lake.md defines them. Inline, because they run for each event.
+// `consume --csv` and in the console. docs/reference/lake-tables.md defines them. Inline, because they run for each
+// event.
 #include <cstdint>
 #include <optional>
 #include <string_view>

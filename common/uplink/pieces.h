@@ -1,5 +1,5 @@
 #pragma once
-// How a batch crosses a thin link in pieces (docs/reference/protocol.md, "Pieces").
+// How a batch crosses a thin link in pieces (docs/internals/wire.md, "Pieces").
 //
 //   edgelog/1/look/<shard>/<agent>/<topic>  agent    Piece
 //   edgelog/1/ack/<agent>                   gateway  PieceReceipt, only when a piece does not fit

@@ -1,5 +1,5 @@
 #pragma once
-// The exchange by which a site hears only of its own topics, and only when it asks (docs/reference/protocol.md).
+// The exchange by which a site hears only of its own topics, and only when it asks (docs/internals/wire.md).
 //
 //   edgelog/1/hb/<agent>   agent    Heartbeat, with a Question in its user properties
 //   edgelog/1/ack/<agent>  gateway  SiteList, the answer; or a call, one byte that asks for a heartbeat

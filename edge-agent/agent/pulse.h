@@ -1,6 +1,6 @@
 #pragma once
 // When the agent sends a heartbeat. Each one asks the gateway for the site's topics, and none goes while nothing
-// changes, but for one in each pulse (docs/reference/protocol.md). Pure.
+// changes, but for one in each pulse (docs/internals/wire.md). Pure.
 #include <cstddef>
 #include <cstdint>
 #include <set>

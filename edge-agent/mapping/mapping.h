@@ -104,7 +104,7 @@ struct ValueRule {
 };
 
 // What becomes of the fields that no ValueRule names. All but the first follow the event model of
-// docs/connect/mappings.md.
+// docs/reference/event-model.md.
 enum class Others : unsigned char { as_rest_says, none, extra, apart };
 
 struct EventRule {

@@ -1,5 +1,5 @@
 #pragma once
-// What a gateway tells the sites of its shards about their topics, and when (docs/reference/protocol.md). It answers
+// What a gateway tells the sites of its shards about their topics, and when (docs/internals/wire.md). It answers
 // each heartbeat from a poll of the log that began after it. When something changes that a site must know, it calls the
 // site until a heartbeat comes. Nothing here must survive: a gateway that gains a shard calls all its sites. Pure.
 #include <deque>

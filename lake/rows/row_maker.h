@@ -1,5 +1,5 @@
 #pragma once
-// Makes exactly one row of each record, whatever it holds. docs/use/lake.md has the rules. One thread.
+// Makes exactly one row of each record, whatever it holds. docs/reference/lake-tables.md has the rules. One thread.
 #include <optional>
 #include <string>
 #include <string_view>

@@ -1,1 +1,1 @@
-"""Reads BACnet/IP devices and posts their values to an edgelog agent. The README names the parts."""
+"""Reads BACnet/IP devices and posts their values to an edgelog agent."""

@@ -1,6 +1,6 @@
 #pragma once
-// The usual forms of Home Assistant's `value_template`, which docs/connect/hubs.md lists. Each takes one value from a
-// payload and passes it through a few steps, so this is no engine for Jinja. Pure.
+// The usual forms of Home Assistant's `value_template`, which docs/reference/built-in-mappings.md lists. Each takes one
+// value from a payload and passes it through a few steps, so this is no engine for Jinja. Pure.
 #include <map>
 #include <optional>
 #include <string>

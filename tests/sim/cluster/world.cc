@@ -160,7 +160,7 @@ void World::all_three() {
   checker_.expect(equal, Check::equal, [&] { return difference; });
   settled_ = true;
   pass(seconds(1));  // topics are looked at
-  // An old copy may lack what was deleted since; no operator puts one back (docs/install/cluster.md).
+  // An old copy may lack what was deleted since; no operator puts one back.
   for (auto& node : nodes_)
     if (!old_disk_) check_latest(*node);
   if (transactions_ && checker_.failure.empty()) transactions_->check_outcome(nodes_);
