@@ -45,6 +45,8 @@ import workers
 from machine import Service, SetupError, say
 from texts import ETC, Place
 
+LOCK = Path('/run/edgelog-setup.lock')
+
 
 def host_name(text: str) -> str:
     try:
@@ -106,9 +108,7 @@ def arguments() -> argparse.Namespace:
     return parser.parse_args()
 
 
-def check_machine() -> None:
-    if os.geteuid() != 0:
-        raise SetupError('This command creates files in /etc and starts services: run it with sudo.')
+def check_services() -> None:
     if not Path('/run/systemd/system').is_dir() and not runit.FOLDER.exists():
         raise SetupError('This machine does not run systemd. In containers, use deploy/compose/server.yml.')
     for name in ('broker', 'gateway', 'console', 'watch', 'enrol', 'mqtt'):
@@ -288,8 +288,11 @@ def main() -> int:
     args = None if sys.argv[1:] == [console_certificate.RENEW_FLAG] else arguments()
     os.umask(0o077)
     try:
-        check_machine()
-        with open('/run/edgelog-setup.lock', 'w') as lock:
+        if os.geteuid() != 0:
+            raise SetupError('This command creates files in /etc and starts services: run it with sudo.')
+        if args:  # The certificate needs no service, so a masked one must not let it expire.
+            check_services()
+        with LOCK.open('w') as lock:
             fcntl.flock(lock, fcntl.LOCK_EX)
             if args:
                 setup(args)

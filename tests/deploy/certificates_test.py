@@ -5,6 +5,9 @@ import subprocess
 from unittest import mock
 
 import certificates
+import machine
+import main
+import server
 
 from tests.compat.secured import Authority
 from tests.support import harness
@@ -61,3 +64,20 @@ class Console(harness.TestCase):
         certificates.make_console(self.folder)
         verified = subprocess.run(['openssl', 'verify', '-CAfile', authority.file, certificate], capture_output=True, check=False)
         self.assertEqual(verified.returncode, 0, verified.stderr)
+
+    def test_the_timer_renews_it_although_a_service_is_masked(self):
+        ca, handed_out = self.folder / 'ca', self.folder / 'console/console.pem'
+        for folder in (ca, handed_out.parent):
+            folder.mkdir()
+        certificates.make_ca(ca)
+        certificates.make_server(ca, ['log.example.org'])
+        with (
+            mock.patch.multiple(server, CA=ca, ETC=self.folder),
+            mock.patch.object(main, 'LOCK', self.folder / 'lock'),
+            mock.patch.object(machine.Service, 'show', return_value='masked'),
+            mock.patch.object(machine, 'replace', lambda path, text, _: path.write_text(text)),
+            mock.patch.multiple(os, geteuid=lambda: 0, umask=mock.DEFAULT),
+            mock.patch('sys.argv', ['setup', '--renew-console-certificate']),
+        ):
+            self.assertEqual(main.main(), 0)
+        self.assertEqual(handed_out.read_text(), (ca / 'console.pem').read_text())
