@@ -5,6 +5,7 @@
 
 #include "cli/commands/call.h"
 #include "cli/commands/commands.h"
+#include "cli/commands/site_rights.h"
 #include "cli/erase/rights.h"
 #include "cli/import/undo_rights.h"
 #include "cli/lake/offer_rights.h"
@@ -196,6 +197,7 @@ Result<UserChange> prepare_change(Call& call, const Rights& wanted) {
   if (const auto scope = scope_of(wanted); scope && scope->acts) TRY(let_consoles_act(cluster));
   UserChange change = planned_change(*before, wanted, call.has("replace"));
   TRY(add_trail_denials(cluster, name, change));
+  if (name != "*") protect_site_topics(wanted, rights_after(change), change);
   if (name != "*" && cluster.topic(lake::erasures_topic)) erasing::keep_requests_private(change);
   const auto others = protect_offers(cluster, name, wanted, change);
   if (!others) return others.error();

@@ -1,0 +1,42 @@
+"""A right to write all topics does not reach those that decide what a viewer sees."""
+
+from tests.support import harness
+from tests.support.estate import BASE, LOGS
+
+SITES, REGISTER = 'edgelog.sites', 'edgelog.watch'
+
+
+class WildcardRights(harness.TestCase):
+    def setUp(self) -> None:
+        super().setUp()
+        self.log = self.enterContext(LOGS[self.args.log](self.bin, self.folder / 'log', BASE, 1))
+        for topic in (SITES, REGISTER, 'events'):
+            self.log.edgelog('topic', 'create', topic)
+
+    def assert_writes(self, user: str, *topics: str) -> None:
+        for topic in (SITES, REGISTER, 'events'):
+            said = self.log.edgelog('produce', topic, '--key', 'a/b', user=user, lines='{}\n', code=int(topic not in topics))
+            self.assertEqual('lacks the right' in said, topic not in topics, said)
+
+    def test_only_a_role_or_a_pattern_that_names_them_writes_the_topics_of_sites(self) -> None:
+        for user, grant, topics in (
+            ('all', ('writer', '--topics', '*'), ['events']),
+            ('prefix', ('writer', '--topics', 'e*'), ['events']),
+            ('gateway', ('gateway',), ['events', SITES]),
+            ('own', ('writer', '--topics', '*,edgelog.*'), ['events', SITES, REGISTER]),
+        ):
+            self.log.add_user(user, *grant)
+            self.assert_writes(user, *topics)
+
+    def test_a_later_role_lifts_the_rules(self) -> None:
+        for grant, topics in (
+            (('writer', '--topics', '*'), []),
+            (('reader', '--topics', 'events'), []),
+            (('gateway',), [SITES]),
+            (('admin',), [SITES, REGISTER]),
+            (('writer', '--topics', '*', '--replace'), []),
+        ):
+            self.log.add_user('service', *grant)
+            self.assert_writes('service', 'events', *topics)
+        self.log.add_user('service', 'writer', '--topics', 'events', '--replace')
+        self.assertNotIn('-edgelog.', self.log.edgelog('user', 'list'))
