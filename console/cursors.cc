@@ -4,6 +4,7 @@
 
 #include <charconv>
 
+#include "common/refill/resume.h"
 #include "common/sasl/scram.h"
 #include "common/text/strings.h"
 #include "ops/kafka/topics.h"
@@ -125,12 +126,15 @@ Result<std::string> Cursors::opened(std::string_view parameter) const {
 Result<std::int64_t> Cursors::surviving_offset(std::size_t partition, EpochOffset given) const {
   const EpochOffset& end = end_.offsets[partition];
   if (given.epoch.value() < 0 || given.offset == 0) return std::min(given.offset, end.offset);
-  if (given.epoch == end.epoch) return given.offset <= end.offset ? given.offset : 0;
-  const auto epoch_end = end_of_epoch(cluster_, visit_.name, selected_[partition].partition, given.epoch);
-  if (!epoch_end) return epoch_end.error();
-  const std::int64_t offset = std::clamp<std::int64_t>(*epoch_end, 0, given.offset);
-  if (offset > selected_[partition].to) return Error{Code::timeout, "a new leader has not reached this cursor yet"};
-  return offset;
+  refill::LogFacts log{.end = end.offset};
+  if (given.epoch != end.epoch) {
+    const auto epoch_end = end_of_epoch(cluster_, visit_.name, selected_[partition].partition, given.epoch);
+    if (!epoch_end) return epoch_end.error();
+    log = {.end = selected_[partition].to, .fork = std::max<std::int64_t>(*epoch_end, 0)};
+  }
+  const auto start = refill::resume({given.offset}, log);
+  if (start.kind != refill::Resumption::waits) return start.next;
+  return Error{Code::timeout, "a new leader has not reached this cursor yet"};
 }
 
 Bookmark::Age Cursors::age_of(const std::vector<EpochOffset>& places) const {

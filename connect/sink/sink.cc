@@ -9,7 +9,6 @@
 #include "common/base/log.h"
 #include "common/text/connect_marks.h"
 #include "common/text/numbers.h"
-#include "connect/core/start.h"
 
 namespace edgelog::connect {
 namespace {
@@ -19,6 +18,17 @@ constexpr Duration probe_every = seconds(10);
 
 // -1 if there is none.
 std::int64_t offset_in(const std::string& last_record) { return text::number_in<std::int64_t>(last_record, -1); }
+
+// The last record counts as unchanged until check_identity() has read it again.
+Result<refill::LogFacts> facts_for(const Stored& stored, const Ends& ends, LogReader& reader, const Place& place) {
+  const auto epoch = reader.leader_epoch(place);
+  if (!epoch) return epoch.error();
+  const std::int64_t checked_in = epoch_in(stored.last_record);
+  const auto fork = checked_in < 0 || checked_in == *epoch ? -1 : reader.went_back_to(place, checked_in);
+  if (!fork) return fork.error();
+  const bool has_last = offset_in(stored.last_record) >= ends.first;
+  return refill::LogFacts{ends.first, ends.end, *epoch, *fork, has_last ? std::optional(true) : std::nullopt};
+}
 
 }  // namespace
 
@@ -125,64 +135,55 @@ Status Sink::begin_place(const Place& place, const std::map<Place, Stored>& know
   if (!known.contains(place)) TRY(store_.begin_at(place, ends->first));
   Stored stored = known.contains(place) ? known.at(place) : Stored{ends->first};
   stored_[place] = stored.next;
-  const auto epoch = reader_.leader_epoch(place);
-  if (!epoch) return epoch.error();
-  writer_.recall(place, stored.last_record, *epoch);
-  TRY(follow_restore(place, *ends, *epoch, stored));
-  const auto start = start_from(stored.next, ends->first, ends->end);
-  if (start.stopped || (replaced_.contains(place) && replaced_[place] == stored)) {
-    stop_place(place,
-               start.stopped ? fmt::format("the log ends at {}", ends->end) : "the log has other records before it");
+  auto log = facts_for(stored, *ends, reader_, place);
+  if (!log) return log.error();
+  if (replaced_.contains(place) && replaced_[place] == stored) log->same_record = false;
+  writer_.recall(place, stored.last_record, log->epoch);
+  const auto start = refill::resume({stored.next, offset_in(stored.last_record)}, *log);
+  if (start.kind == refill::Resumption::waits)
+    return Error{Code::timeout,
+                 fmt::format("{}-{}: a transaction is open since the restore", place.topic, place.partition)};
+  if (start.kind == refill::Resumption::replaced) {
+    stop_place(place, ends->end);
     return Ok{};
   }
+  if (start.meets_fork)
+    TRY(follow_restore(place, *log, stored));
+  else if (log->fork >= 0)
+    doubted_.insert(place);
   if (start.missing > 0) {
-    TRY(move_to(place, start.offset));  // at once, so that they are counted once
+    TRY(move_to(place, start.next));  // at once, so that they are counted once
     report_.missing.add(static_cast<std::uint64_t>(start.missing));
     LOG(warning, "{}: {}-{}: offsets {} to {} are gone: the topic's retention removed them before they were read",
-        settings_.name, place.topic, place.partition, stored.next, start.offset - 1);
+        settings_.name, place.topic, place.partition, stored.next, start.next - 1);
   }
   const std::int64_t last = offset_in(stored.last_record);
-  const bool checkable = last >= ends->first && last < start.offset;
+  const bool checkable = last >= ends->first && last < start.next;
   if (checkable) unchecked_[place] = stored.last_record;
-  from.emplace_back(place, checkable ? last : start.offset);
+  from.emplace_back(place, checkable ? last : start.next);
   return Ok{};
 }
 
-// Continues where a restore took the log back to. The rows of the records that it lost stay in the table.
-Status Sink::follow_restore(const Place& place, const Ends& ends, std::int64_t epoch, Stored& stored) {
-  const std::int64_t checked_in = epoch_in(stored.last_record), last = offset_in(stored.last_record);
-  if (checked_in < 0 || checked_in == epoch) return Ok{};
-  const auto fork = reader_.went_back_to(place, checked_in);
-  if (!fork) return fork.error();
-  if (*fork < 0) return Ok{};
-  if (std::min(*fork, stored.next) > ends.end)
-    return Error{Code::timeout,
-                 fmt::format("{}-{}: a transaction is open since the restore", place.topic, place.partition)};
+// Goes back to the fork if it has read beyond it. The rows of the records that the log lost stay in the table.
+Status Sink::follow_restore(const Place& place, const refill::LogFacts& log, Stored& stored) {
   refill::LostReads lost = lost_reads_in(stored.last_record);
-  lost.add({checked_in, epoch, *fork, stored.next});
-  if (*fork >= stored.next) {
-    writer_.recall_lost_reads(place, std::move(lost));
-    return Ok{};
+  lost.add({epoch_in(stored.last_record), log.epoch, log.fork, stored.next});
+  if (log.fork < stored.next) {
+    LOG(warning,
+        "{}: {}-{}: the log was restored and went back from offset {} to {}; continuing there. The table keeps "
+        "the rows of the lost records",
+        settings_.name, place.topic, place.partition, stored.next, log.fork);
+    stored = {log.fork, "-1:0" + epoch_word(log.epoch) + lost_reads_word(lost)};
+    TRY(move_to(place, stored.next, stored.last_record));
+    writer_.recall_rejected(place, stored.last_record);
   }
-  // A broker whose directory was only moved looks the same, so the last record decides where it can be read again.
-  const bool replaced = replaced_.contains(place) && replaced_[place] == stored;
-  if (!replaced && last >= std::max(*fork, ends.first) && stored.next <= ends.end) {
-    doubted_.insert(place);
-    return Ok{};
-  }
-  LOG(warning,
-      "{}: {}-{}: the log was restored and went back from offset {} to {}; continuing there. The table keeps "
-      "the rows of the lost records",
-      settings_.name, place.topic, place.partition, stored.next, *fork);
-  const Stored moved{*fork, "-1:0" + epoch_word(epoch) + lost_reads_word(lost)};
-  TRY(move_to(place, moved.next, moved.last_record));
-  stored = moved;
-  writer_.recall_rejected(place, moved.last_record);
   writer_.recall_lost_reads(place, std::move(lost));
   return Ok{};
 }
 
-void Sink::stop_place(const Place& place, const std::string& problem) {
+void Sink::stop_place(const Place& place, std::int64_t end) {
+  const std::string problem =
+      stored_[place] > end ? fmt::format("the log ends at {}", end) : "the log has other records before it";
   // MySQL would take "partition" for a string, which equals 0, and so match every partition.
   const std::string row = fmt::format("WHERE connector = '{}' AND topic = '{}' AND edgelog_offsets.partition = {}",
                                       settings_.name, place.topic, place.partition);

@@ -11,6 +11,7 @@
 #include <vector>
 
 #include "common/base/time.h"
+#include "common/refill/resume.h"
 #include "common/worker/backoff.h"
 #include "connect/port/log.h"
 #include "connect/port/report.h"
@@ -40,14 +41,14 @@ class Sink {
   Status begin();
   Status begin_place(const Place& place, const std::map<Place, Stored>& known,
                      std::vector<std::pair<Place, std::int64_t>>& from);
-  Status follow_restore(const Place& place, const Ends& ends, std::int64_t epoch, Stored& stored);
+  Status follow_restore(const Place& place, const refill::LogFacts& log, Stored& stored);
   bool probe_database();
   bool waits_out_outage();
   void look_at_stopped();
   void gather();
   // Reports progress during a long batch. False if the sink is to stop.
   bool going_on();
-  void stop_place(const Place& place, const std::string& problem);
+  void stop_place(const Place& place, std::int64_t end);
   bool check_identity();
   Status move_to(const Place& place, std::int64_t offset, const std::string& last_record = {});
   Status write();

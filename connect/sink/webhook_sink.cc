@@ -6,11 +6,11 @@
 
 #include "common/base/log.h"
 #include "common/refill/lost_reads.h"
+#include "common/refill/resume.h"
 #include "common/text/history.h"
 #include "common/text/percent.h"
 #include "common/text/replayed.h"
 #include "connect/core/sheet.h"
-#include "connect/core/start.h"
 #include "connect/sink/record_time.h"
 #include "connect/sink/results.h"
 
@@ -128,15 +128,14 @@ Status WebhookSink::begin() {
     const auto fork = reader_.went_back_to(place, 0);
     if (!fork) return fork.error();
     reused_from_[place] = *fork < 0 ? INT64_MAX : *fork;
-    const auto found = committed->find(place);
-    const auto start =
-        start_from(found == committed->end() ? std::nullopt : std::optional(found->second), ends->first, ends->end);
-    if (start.stopped)
+    const std::int64_t next = committed->try_emplace(place, ends->first).first->second;
+    const auto start = refill::resume({next}, {ends->first, ends->end});  // A restore has lowered the group's offsets.
+    if (start.kind == refill::Resumption::replaced)
       LOG(warning,
           "{}: {}-{} ends at offset {}, before the committed {}: was the topic deleted? Reading it from its start",
-          name_, place.topic, place.partition, ends->end, start.offset);
+          name_, place.topic, place.partition, ends->end, next);
     if (start.missing > 0) report_.missing.add(static_cast<std::uint64_t>(start.missing));
-    next_[place] = start.stopped ? ends->first : start.offset;
+    next_[place] = start.next;
   }
   std::erase_if(failing_, [&](const auto& entry) { return !next_.contains(entry.first); });
   return reader_.read_from({next_.begin(), next_.end()});

@@ -6,6 +6,7 @@
 #include "common/base/log.h"
 #include "common/client/aborted_transactions.h"
 #include "common/record/check.h"
+#include "common/refill/resume.h"
 #include "common/wire/offset_for_leader_epoch.h"
 #include "gateway/core/errors.h"
 
@@ -117,37 +118,39 @@ void Tail::tick() {
 void Tail::locate(const client::TopicPartitionName& name, std::uint64_t turn, NodeId leader) {
   const Partition& partition = topics_.at(name.topic).partitions.at(static_cast<std::size_t>(name.partition.value()));
   const fleet::LogPosition from = partition.from;
-  if (from.offset == Offset{0}) return begin_at(name, turn, from.offset);
+  if (from.offset == Offset{0}) return begin_at(name, turn, Offset{-1});
   wire::OffsetForLeaderEpochRequest request;
   request.replica_id = NodeId{-1};
   request.topics.push_back({name.topic, {{name.partition, partition.epoch, from.epoch}}});
   client_.ask<wire::OffsetForLeaderEpochResponse>(
       leader, client::Way::control, std::move(request), tail_timeout,
-      [this, name, turn, from](wire::ErrorCode error, wire::OffsetForLeaderEpochResponse& response) {
+      [this, name, turn](wire::ErrorCode error, wire::OffsetForLeaderEpochResponse& response) {
         Followed* const topic = find(name.topic, turn);
         if (!topic) return events_.changed();
         if (error != wire::ErrorCode::none || response.topics.empty() || response.topics[0].partitions.empty())
           return locate_later(*topic, name.partition, error);
         const auto& answer = response.topics[0].partitions[0];
         if (answer.error_code != wire::ErrorCode::none) return locate_later(*topic, name.partition, answer.error_code);
-        begin_at(name, turn, std::clamp(answer.end_offset, Offset{0}, from.offset));
+        begin_at(name, turn, std::max(answer.end_offset, Offset{0}));
       });
 }
 
-void Tail::begin_at(const client::TopicPartitionName& name, std::uint64_t turn, Offset wanted) {
-  client_.list_offsets({name}, client::earliest_offset,
-                       [this, name, turn, wanted](const client::Client::Offsets& starts) {
-                         Followed* const topic = find(name.topic, turn);
-                         if (!topic) return events_.changed();
-                         const client::OffsetResult& start = starts.at(name);
-                         if (start.error != wire::ErrorCode::none || start.offset.value() < 0)
-                           return locate_later(*topic, name.partition, start.error);
-                         Partition& partition = topic->partitions.at(static_cast<std::size_t>(name.partition.value()));
-                         topic->missed = topic->missed || wanted < start.offset;
-                         partition.next = std::max(wanted, start.offset);
-                         partition.due = timer_.now();
-                         events_.changed();
-                       });
+void Tail::begin_at(const client::TopicPartitionName& name, std::uint64_t turn, Offset fork) {
+  client_.list_offsets(
+      {name}, client::earliest_offset, [this, name, turn, fork](const client::Client::Offsets& starts) {
+        Followed* const topic = find(name.topic, turn);
+        if (!topic) return events_.changed();
+        const client::OffsetResult& start = starts.at(name);
+        if (start.error != wire::ErrorCode::none || start.offset.value() < 0)
+          return locate_later(*topic, name.partition, start.error);
+        Partition& partition = topic->partitions.at(static_cast<std::size_t>(name.partition.value()));
+        const auto at =
+            refill::resume({partition.from.offset.value()}, {.first = start.offset.value(), .fork = fork.value()});
+        topic->missed = topic->missed || at.missing > 0;
+        partition.next = Offset{at.next};
+        partition.due = timer_.now();
+        events_.changed();
+      });
 }
 
 void Tail::locate_later(Followed& topic, PartitionIndex partition, wire::ErrorCode error) {

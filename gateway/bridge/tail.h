@@ -73,7 +73,7 @@ class Tail {
   NodeId leader_of(const std::string& topic, std::size_t partition) const;
   Followed* find(const std::string& topic, std::uint64_t turn);
   void locate(const client::TopicPartitionName& name, std::uint64_t turn, NodeId leader);
-  void begin_at(const client::TopicPartitionName& name, std::uint64_t turn, Offset wanted);
+  void begin_at(const client::TopicPartitionName& name, std::uint64_t turn, Offset fork);
   void locate_later(Followed& topic, PartitionIndex partition, wire::ErrorCode error);
   void fetch(NodeId leader, const Turns& asked);
   void take_response(const Turns& asked, Instant began, wire::ErrorCode error, const wire::FetchResponse& response);

@@ -1,6 +1,7 @@
 #include "lake/reader/table_position.h"
 
 #include "common/refill/lost_reads.h"
+#include "common/refill/resume.h"
 #include "lake/reader/batches.h"
 #include "lake/requests/request.h"
 #include "ops/kafka/epochs.h"
@@ -11,7 +12,7 @@ namespace {
 // A refill may bring the same event to the same offset, behind other records than before.
 enum class LastRecord : std::uint8_t { other, same, refilled };
 
-LastRecord compare_last_record(Cluster& cluster, const PartitionInLog& log, const lake::Position& position) {
+Result<LastRecord> compare_last_record(Cluster& cluster, const PartitionInLog& log, const lake::Position& position) {
   LastRecord found = LastRecord::other;
   const auto compare = [&](std::int64_t offset, std::int64_t time_ms, const record::RecordView& one) {
     const EventView event{.record = one};
@@ -20,7 +21,11 @@ LastRecord compare_last_record(Cluster& cluster, const PartitionInLog& log, cons
     found = is_first ? LastRecord::same : LastRecord::refilled;
   };
   const auto batches = fetch_batches(cluster, {log.topic, log.range.partition, position.last}, 1);
-  return batches && batches->visit_records(compare) ? found : LastRecord::other;
+  if (!batches) return batches.error().code == Code::not_found ? Result<LastRecord>(found) : batches.error();
+  if (batches->all.empty() && position.last < batches->high_watermark)
+    return Error{Code::timeout, log.topic + ": the broker has not delivered the last record that the lake has read"};
+  TRY(batches->visit_records(compare));
+  return found;
 }
 
 }  // namespace
@@ -32,8 +37,14 @@ Status follow_restore(Cluster& cluster, const PartitionInLog& log, lake::Positio
   const LeaderEpoch read_in{static_cast<std::int32_t>(position.epoch)};
   const auto fork = end_of_epoch(cluster, log.topic, log.range.partition, read_in);
   if (!fork) return fork.error();
-  if (*fork < 0 || *fork >= position.next) return Ok{};
-  if (position.last >= *fork && compare_last_record(cluster, log, position) == LastRecord::same) return Ok{};
+  Result<LastRecord> last = LastRecord::other;
+  if (*fork >= 0 && position.last >= *fork)
+    TRY(cluster.retrying([&]() -> Status {
+      last = compare_last_record(cluster, log, position);
+      return last ? Status(Ok{}) : last.error();
+    }));
+  const refill::LogFacts facts{.fork = *fork, .same_record = *last == LastRecord::same};
+  if (refill::resume({position.next, position.last}, facts).kind != refill::Resumption::restored) return Ok{};
 
   lost.push_back({log.range.partition.value(), *fork, position.next, position.epoch, epoch, io::wall_now().value()});
   refill::LostReads reads(position.lost_reads);
@@ -48,7 +59,9 @@ lake::LostRows rows_of_removed(std::int32_t partition, const lake::Position& pos
 
 bool log_continues(Cluster& cluster, const PartitionInLog& log, const lake::Position& position) {
   if (position.next > log.range.to) return false;
-  return position.last < log.range.from || compare_last_record(cluster, log, position) != LastRecord::other;
+  if (position.last < log.range.from) return true;
+  const auto last = compare_last_record(cluster, log, position);
+  return last && *last != LastRecord::other;
 }
 
 }  // namespace edgelog::ops

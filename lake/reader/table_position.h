@@ -12,7 +12,8 @@ struct PartitionInLog {
   LeaderEpoch epoch;
 };
 
-// If the log has gone back behind the position, this takes the position back too, and adds to `lost`.
+// If the log has gone back behind the position, this takes the position back too, and adds to `lost`. It fails
+// if the log does not answer.
 Status follow_restore(Cluster& cluster, const PartitionInLog& log, lake::Position& position,
                       std::vector<lake::LostRows>& lost);
 // All rows of a partition that a restore has removed.

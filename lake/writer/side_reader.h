@@ -6,10 +6,13 @@
 #include <memory>
 
 #include "common/rdkafka/reader.h"
+#include "common/refill/resume.h"
+#include "lake/iceberg/metadata.h"
 #include "lake/tables/reach.h"
-#include "lake/tables/resume.h"
 
 namespace edgelog::lake {
+
+using refill::LogFacts, refill::Resumption;
 
 using TablePositions = std::map<std::int32_t, Position>;
 

@@ -40,7 +40,8 @@ Result<bool> can_be_compared(SideReader& log, const std::string& topic, const Ta
   return std::ranges::any_of(positions, [&](const auto& at) {
     const auto in_log = facts->find(at.first);
     return in_log != facts->end() &&
-           (in_log->second.same_record == true || resume(at.second, in_log->second).kind == Resumption::replaced);
+           (in_log->second.same_record == true ||
+            resume({at.second.next, at.second.last}, in_log->second).kind == Resumption::replaced);
   });
 }
 

@@ -91,7 +91,7 @@ class TopicCopy {
   Result<bool> owes_all_offsets(const std::map<std::int32_t, LogFacts>& facts);
   Status compare_positions();
   void discard_if_stopped();
-  void note(std::int32_t partition, const Position& stored, const Resumption& next);
+  void move_position(std::int32_t partition, const LogFacts& log, const Resumption& next);
   void decide_on_replaced(const std::vector<std::int32_t>& replaced, const std::map<std::int32_t, LogFacts>& facts);
   Result<std::vector<Senders::Run>> senders_of(std::int32_t partition, std::span<const rdkafka::Record> records);
   Status note_era(const std::map<std::int32_t, LogFacts>& facts, const std::vector<std::int32_t>& replaced);

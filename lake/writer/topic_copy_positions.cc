@@ -7,6 +7,7 @@
 #include "common/base/hash.h"
 #include "common/base/log.h"
 #include "common/io/loop.h"
+#include "common/refill/lost_reads.h"
 #include "common/text/job_warning.h"
 #include "lake/iceberg/holes.h"
 #include "lake/reader/holes.h"
@@ -82,21 +83,24 @@ Status TopicCopy::compare_positions() {
   if (!facts) return facts.error();
   const auto owes_all = owes_all_offsets(*facts);
   if (!owes_all) return owes_all.error();
-  const std::optional<Position> unread = *owes_all ? std::optional(Position{}) : std::nullopt;
   std::vector<std::int32_t> replaced;
   SkippedOffsets skipped;
   for (const auto& [partition, log] : *facts) {
-    const auto stored = positions.contains(partition) ? std::optional(positions[partition]) : unread;
-    const Resumption next = resume(stored, log);
+    const bool is_owed = *owes_all || positions.contains(partition);
+    const Resumption next = resume({positions[partition].next, positions[partition].last}, log);
     if (next.kind == Resumption::waits)
       return Error{Code::timeout, fmt::format("{}-{}: a transaction is open since the restore", topic_, partition)};
     if (next.kind == Resumption::replaced) {
       replaced.push_back(partition);
       continue;
     }
-    note(partition, stored.value_or(Position{}), next);
-    if (next.missing > 0) skipped.add(partition, log);
-    positions[partition] = next.position;
+    move_position(partition, log, next);
+    if (is_owed && next.missing > 0) {
+      skipped.add(partition, log);
+      around_.report.missing.add(static_cast<std::uint64_t>(next.missing));
+      LOG(warning, "{}: {}-{}: offsets {} to {} are gone: the topic's retention removed them before they were read",
+          around_.settings.name, topic_, partition, next.next - next.missing, next.next - 1);
+    }
     end_offsets_at_start_[partition] = log.end;
   }
   if (!skipped.partitions.empty())
@@ -114,25 +118,24 @@ void TopicCopy::discard_if_stopped() {
   end_offsets_at_start_.clear();
 }
 
-void TopicCopy::note(std::int32_t partition, const Position& stored, const Resumption& next) {
-  const std::string& name = around_.settings.name;
-  if (next.kind == Resumption::restored)
+void TopicCopy::move_position(std::int32_t partition, const LogFacts& log, const Resumption& next) {
+  Position& position = table_->pending().positions.at(partition);
+  refill::LostReads reads(position.lost_reads);
+  reads.add({position.epoch, log.epoch, log.fork, position.next});
+  if (next.kind == Resumption::restored) {
     LOG(warning,
         "{}: {}-{}: the log was restored and went back from offset {} to {}; continuing there. The table keeps the "
         "rows of the lost records",
-        name, topic_, partition, stored.next, next.position.next - next.missing);
-  if (next.kind == Resumption::restored) {
+        around_.settings.name, topic_, partition, position.next, log.fork);
     ++table_->pending().restores;
-    const LostRows lost{partition,           next.position.next - next.missing,
-                        stored.next,         stored.epoch,
-                        next.position.epoch, io::wall_now().value()};
+    const LostRows lost{partition, log.fork, position.next, position.epoch, log.epoch, io::wall_now().value()};
     table_->pending().eras.note_restore(lost, newest_file_ms());
+    position = {};
   }
-  if (next.missing > 0 || next.position.next > stored.next) table_->pending().missing_at = io::wall_now();
-  if (next.missing == 0) return;
-  around_.report.missing.add(static_cast<std::uint64_t>(next.missing));
-  LOG(warning, "{}: {}-{}: offsets {} to {} are gone: the topic's retention removed them before they were read", name,
-      topic_, partition, next.position.next - next.missing, next.position.next - 1);
+  if (next.meets_fork) position.lost_reads = reads.text();
+  if (next.missing > 0) table_->pending().missing_at = io::wall_now();
+  position.next = next.next;
+  position.epoch = log.epoch;
 }
 
 // The word that lets the table go on depends on the positions, so it works once and may stay in the settings.
@@ -161,7 +164,7 @@ void TopicCopy::decide_on_replaced(const std::vector<std::int32_t>& replaced,
   table_->pending().missing_at = io::wall_now();  // The old topic may have had records that were not read.
   ++table_->pending().restores;
   for (const std::int32_t partition : replaced) {
-    positions[partition] = resume(std::nullopt, facts.at(partition)).position;
+    positions[partition] = {.next = facts.at(partition).first, .epoch = facts.at(partition).epoch};
     end_offsets_at_start_[partition] = facts.at(partition).end;
   }
 }
@@ -177,7 +180,8 @@ Status TopicCopy::check_log_is_same() {
   const auto facts = around_.log.facts(topic_, moved);
   if (!facts) return facts.error();
   for (const auto& [partition, position] : moved) {
-    if (!facts->contains(partition) || resume(position, facts->at(partition)).kind != Resumption::goes_on)
+    if (!facts->contains(partition) ||
+        resume({position.next, position.last}, facts->at(partition)).kind != Resumption::goes_on)
       return Error{Code::io, fmt::format("{}-{}: the log has changed under the table", topic_, partition)};
     table_->pending().positions[partition].epoch = facts->at(partition).epoch;
   }

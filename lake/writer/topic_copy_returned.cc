@@ -51,9 +51,8 @@ Status TopicCopy::find_returned_records(std::int32_t partition, const LogFacts& 
 // The table has the records from the fork to the end as lost rows, so readers skip them in the log, like refills.
 void TopicCopy::skip_returned_records(std::int32_t partition, const LogFacts& returned) {
   Position& position = table_->pending().positions.at(partition);
-  const Resumption next = resume(position, returned);
-  note(partition, position, next);
-  refill::LostReads reads(next.position.lost_reads);
+  move_position(partition, returned, resume({position.next, position.last}, returned));
+  refill::LostReads reads(position.lost_reads);
   reads.add_returned({returned.fork, returned.end, table_->pending().eras.start_ms()});
   position = {.next = returned.end, .epoch = returned.epoch, .lost_reads = reads.text()};
 }

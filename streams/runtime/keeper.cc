@@ -1,6 +1,7 @@
 #include "streams/runtime/keeper.h"
 
 #include "common/io/loop.h"
+#include "common/refill/resume.h"
 #include "common/text/history.h"
 #include "common/worker/wait.h"
 #include "streams/engine/relay.h"
@@ -16,17 +17,17 @@ Place epoch_place(const Place& place) { return {place.topic + " epoch", place.pa
 // So is the last entry of edgelog.undone that has erased results, of those that the file lacks.
 Place erasure_place() { return {"erased until", 0}; }
 
-// Takes the epochs out of `stored`, and tells whether a restore has taken one of its positions away since.
-Result<bool> lost_to_restore(KafkaReader& reader, const std::vector<Place>& places, Positions& stored) {
-  bool lost = false;
-  for (const Place& place : places) {
+// Takes the epochs out of `stored`, and tells whether the log still has all that was read before its positions.
+Result<bool> log_has_kept(KafkaReader& reader, const Positions& ends, Positions& stored) {
+  std::size_t intact = 0;
+  for (const auto& [place, end] : ends) {
     const auto epoch = stored.extract(epoch_place(place));
-    if (epoch.empty() || epoch.mapped() < 0 || !stored.contains(place)) continue;
-    const auto fork = reader.went_back_to(place, epoch.mapped());
+    if (!stored.contains(place)) continue;
+    const auto fork = epoch.empty() || epoch.mapped() < 0 ? -1 : reader.went_back_to(place, epoch.mapped());
     if (!fork) return fork.error();
-    lost = lost || (*fork >= 0 && *fork < stored.at(place));
+    if (refill::resume({stored.at(place)}, {.end = end, .fork = *fork}).kind == refill::Resumption::goes_on) ++intact;
   }
-  return lost;
+  return intact == stored.size();
 }
 
 Status seek_kept(KafkaReader& reader, const std::vector<Place>& places, KeptResults& kept, std::int64_t erased_until) {
@@ -42,12 +43,9 @@ Status seek_kept(KafkaReader& reader, const std::vector<Place>& places, KeptResu
     if (!epoch) return epoch.error();
     epochs[epoch_place(place)] = *epoch;
   }
-  const auto restored = lost_to_restore(reader, places, *stored);
-  if (!restored) return restored.error();
-  const bool other_topic = std::any_of(stored->begin(), stored->end(), [&](const auto& next) {
-    return !ends->contains(next.first) || next.second > ends->at(next.first);
-  });
-  if (other_topic || *restored || has_erased) {
+  const auto is_intact = log_has_kept(reader, *ends, *stored);
+  if (!is_intact) return is_intact.error();
+  if (!*is_intact || has_erased) {
     TRY(kept.clear());
     stored->clear();
   }

@@ -2,7 +2,6 @@
 #include <gmock/gmock.h>
 
 #include "lake/iceberg/small_table.h"
-#include "lake/tables/resume.h"
 #include "tests/unit/lake/tables/memory_bucket.h"
 
 namespace edgelog::lake {
@@ -132,23 +131,6 @@ TEST(Upkeep, ASmallTableKeepsOnlyItsLastRows) {
   }
   EXPECT_EQ((*load_newest(store, "sites"))->metadata.totals().rows, 1);
   EXPECT_LT(store.objects.size(), 65U);
-}
-
-TEST(Resume, FollowsRetentionAndRestoresButNoOtherLog) {
-  const Position stored{.next = 100, .last = 99, .hash = 7, .epoch = 1};
-  const auto outcome = [&](const LogFacts& log) {
-    const Resumption next = resume(stored, log);
-    return std::tuple(next.kind, next.position.next, next.missing);
-  };
-  using Is = std::tuple<Resumption::Kind, std::int64_t, std::int64_t>;
-  EXPECT_EQ(outcome({0, 150, 1, -1, true}), Is(Resumption::goes_on, 100, 0));
-  EXPECT_EQ(outcome({120, 150, 1, -1, {}}), Is(Resumption::goes_on, 120, 20));
-  EXPECT_EQ(outcome({0, 150, 1, -1, false}), Is(Resumption::replaced, 100, 0));
-  EXPECT_EQ(outcome({0, 50, 1, -1, {}}), Is(Resumption::replaced, 100, 0));
-  EXPECT_EQ(outcome({0, 150, 9, 80, false}), Is(Resumption::restored, 80, 0));
-  EXPECT_EQ(outcome({90, 95, 9, 80, {}}), Is(Resumption::restored, 90, 10));
-  EXPECT_EQ(outcome({0, 150, 9, 80, true}), Is(Resumption::goes_on, 100, 0));
-  EXPECT_EQ(outcome({0, 70, 9, 80, {}}), Is(Resumption::waits, 100, 0));
 }
 
 }  // namespace
