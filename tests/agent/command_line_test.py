@@ -63,3 +63,15 @@ class CommandLine(harness.TestCase):
         self.assertEqual(done.returncode, 1, done.stderr)
         self.assertIn(f'127.0.0.1:{port}', done.stderr)
         self.assertNotIn('is ready', done.stdout + done.stderr)
+
+    def test_a_subscribing_input_asks_for_a_session_that_never_expires(self):
+        server = self.enterContext(socket.create_server(('127.0.0.1', 0)))
+        server.settimeout(120)
+        config = self.folder / 'agent.toml'
+        config.write_text(f'[[input]]\nkind = "mqtt"\nhost = "127.0.0.1"\nport = {server.getsockname()[1]}\n')
+        command = [self.bin / 'edgelog-agent', '--config', config, '--id', 'a1', '--data', self.folder / 'data']
+        command += ['--admin', '127.0.0.1:0', '--uplink-host', '127.0.0.1', '--uplink-port', str(harness.free_port())]
+        self.start('agent', *command)
+        connection = self.enterContext(server.accept()[0])
+        connection.settimeout(120)
+        self.assertIn(b'\x11\xff\xff\xff\xff', connection.recv(4096), 'the Session Expiry Interval of its CONNECT')
