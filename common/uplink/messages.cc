@@ -23,11 +23,9 @@ bool decode_message(Bytes in, M& message) {
 
 Buffer encode(const LookRequest& m) { return encode_message(m); }
 Buffer encode(const Answers& m) { return encode_message(m); }
-Buffer encode(const TopicList& m) { return encode_message(m); }
 Buffer encode(const Heartbeat& m) { return encode_message(m); }
 bool decode(Bytes in, LookRequest& m) { return decode_message(in, m); }
 bool decode(Bytes in, Answers& m) { return decode_message(in, m); }
-bool decode(Bytes in, TopicList& m) { return decode_message(in, m); }
 bool decode(Bytes in, Heartbeat& m) { return decode_message(in, m); }
 
 }  // namespace edgelog::uplink

@@ -156,26 +156,13 @@ struct TopicEntry {
   std::string name;
   std::int32_t message_bytes_max = 0;      // the topic's max.message.bytes
   std::vector<TopicPartition> partitions;  // by index
-  template <class V>
-  static void describe(V& v, auto& m) {
-    v.field(m.name);
-    v.field(m.message_bytes_max);
-    v.field(m.partitions);
-  }
 };
 
+// It is never sent: a gateway makes a SiteList of it for each site, and the agent turns that back.
 struct TopicList {
-  std::int8_t format = version;
   WallMillis gateway_time;
   std::int64_t producer_memory_ms = 0;  // how long the log remembers a producer id; by its last batch
   std::vector<TopicEntry> topics;
-  template <class V>
-  static void describe(V& v, auto& m) {
-    v.field(m.format);
-    v.field(m.gateway_time);
-    v.field(m.producer_memory_ms);
-    v.field(m.topics);
-  }
 };
 
 // What a stream does, or why it waits. A gateway that does not know a number calls it unknown.
@@ -227,12 +214,10 @@ struct Heartbeat {
 
 Buffer encode(const LookRequest&);
 Buffer encode(const Answers&);
-Buffer encode(const TopicList&);
 Buffer encode(const Heartbeat&);
 // False: not this version, or not well-formed.
 bool decode(Bytes, LookRequest&);
 bool decode(Bytes, Answers&);
-bool decode(Bytes, TopicList&);
 bool decode(Bytes, Heartbeat&);
 
 }  // namespace edgelog::uplink

@@ -53,7 +53,6 @@ put('uplink', 'look-nothing-expected', b'\0\1' + i(7, 8) + i(3, 4) + i(900, 8) +
 sighting = i(1 << 62, 8) * 2 + i(0, 8) + i(9, 8) + i(1000, 8) + b'\0'
 look = i(7, 8) + s('door') + i(3, 4) + i(0, 2) + i(900, 8) + i(1010, 8) + i(0, 8) + i(1, 4) + b'\1' + i(1, 4) + i(1, 4) + sighting
 put('uplink', 'answers', b'\1\1' + i(1700000000000, 8) + i(1, 4) + answer + i(1, 4) + look)
-put('uplink', 'topics', b'\2\1' + i(1700000000000, 8) + i(86400000, 8) + i(1, 4) + s('door') + i(1048588, 4) + i(1, 4) + i(10, 8) + i(1, 4))
 stream = s('door') + i(0, 8) + i(9, 8) + i(3, 8) + i(4096, 8) + i(-1, 8) + b'\0'
 put('uplink', 'heartbeat', b'\3\1' + s('0.1.0') + i(1700000000000, 8) + b'\1' + i(1 << 30, 8) + i(1, 4) + stream)
 for path in glob.glob('edge-agent/mappings/*.toml'): put('mapping_file', os.path.basename(path), open(path, 'rb').read())

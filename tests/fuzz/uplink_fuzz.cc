@@ -27,8 +27,7 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
   switch (data[0] % 4) {
     case 0: decode_and_back<uplink::LookRequest>(payload); break;
     case 1: decode_and_back<uplink::Answers>(payload); break;
-    case 2: decode_and_back<uplink::TopicList>(payload); break;
-    case 3: decode_and_back<uplink::Heartbeat>(payload); break;
+    default: decode_and_back<uplink::Heartbeat>(payload); break;
   }
   return 0;
 }
