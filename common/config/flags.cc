@@ -42,10 +42,28 @@ std::string advice_on_flags(const CLI::App& app, const std::vector<FlagSpec>& sp
   return {};
 }
 
+// --a-b may also be written --a_b, as the file has it.
+std::string flag_like_key(const FlagSpec& spec) {
+  std::string flag = "--" + spec.key;
+  std::ranges::replace(flag, '.', '-');
+  return flag;
+}
+
+// CLI11 compares each new flag with all earlier ones, which takes 10 ms for those of `edgelog`.
+std::vector<FlagSpec> mentioned_flags(std::vector<FlagSpec> specs, int argc, const char* const* argv) {
+  std::erase_if(specs, [&](const FlagSpec& spec) {
+    const std::string other = flag_like_key(spec);
+    return std::none_of(argv, argv + argc,
+                        [&](std::string_view word) { return word.starts_with(spec.flag) || word.starts_with(other); });
+  });
+  return specs;
+}
+
 }  // namespace
 
 Result<Flags> parse_flags(const std::vector<FlagSpec>& specs, int argc, const char* const* argv,
                           std::vector<std::string>* words) {
+  const std::vector<FlagSpec> used = mentioned_flags(specs, argc, argv);
   CLI::App app;
   if (words) app.add_option("words", *words);
   app.set_help_flag();  // ours is made from the table of settings
@@ -56,22 +74,21 @@ Result<Flags> parse_flags(const std::vector<FlagSpec>& specs, int argc, const ch
   app.add_flag("--version", flags.version);
   app.add_flag("--print-config", flags.print_config);
   app.add_flag("--print-docs", flags.print_docs);
-  std::deque<std::vector<std::string>> texts(specs.size());
-  const auto names = [](const FlagSpec& spec) {  // --a-b; --a_b, as the file has it, will do too
-    auto other = "--" + spec.key;
-    std::replace(other.begin(), other.end(), '.', '-');
+  std::deque<std::vector<std::string>> texts(used.size());
+  const auto names = [](const FlagSpec& spec) {
+    const std::string other = flag_like_key(spec);
     return other == spec.flag ? other : spec.flag + "," + other;
   };
-  for (std::size_t i = 0; i < specs.size(); ++i) {
-    if (specs[i].is_switch) {
-      app.add_flag_callback(names(specs[i]), [] {})
+  for (std::size_t i = 0; i < used.size(); ++i) {
+    if (used[i].is_switch) {
+      app.add_flag_callback(names(used[i]), [] {})
           ->disable_flag_override(false)
           ->multi_option_policy(CLI::MultiOptionPolicy::TakeLast);
     } else {
-      app.add_option(names(specs[i]), texts[i])
+      app.add_option(names(used[i]), texts[i])
           ->expected(1)
-          ->allow_extra_args(specs[i].repeats && words == nullptr)
-          ->multi_option_policy(specs[i].repeats ? CLI::MultiOptionPolicy::TakeAll : CLI::MultiOptionPolicy::TakeLast);
+          ->allow_extra_args(used[i].repeats && words == nullptr)
+          ->multi_option_policy(used[i].repeats ? CLI::MultiOptionPolicy::TakeAll : CLI::MultiOptionPolicy::TakeLast);
     }
   }
   try {
@@ -81,7 +98,7 @@ Result<Flags> parse_flags(const std::vector<FlagSpec>& specs, int argc, const ch
   } catch (const CLI::ParseError& error) {
     return Error{Code::invalid, error.what() + advice_on_flags(app, specs)};
   }
-  for (const FlagSpec& spec : specs) {
+  for (const FlagSpec& spec : used) {
     const auto* option = app.get_option(spec.flag);
     for (const std::string& text : option->results()) flags.each.emplace_back(spec.key, text);
     if (option->count() > 0) flags.values.emplace_back(spec.key, flag_value(spec, option->results()));
