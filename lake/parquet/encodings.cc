@@ -55,6 +55,28 @@ void take_by_words(const char* bytes, std::span<std::int64_t> values, unsigned w
   }
 }
 
+// `translate` may change values as they are read. It gets only the first of a run.
+void take_translated_runs(Cursor& from, std::span<std::int64_t> values, unsigned width, const auto& translate) {
+  while (!values.empty() && from.expect(width <= 32)) {
+    const std::uint64_t head = from.take_unsigned(), length = head / 2;
+    if (!from.expect(length > 0 && length <= values.size())) return;
+    const bool packed = head % 2 == 1;
+    const auto part = values.first(std::min(packed ? length * packed_group : length, values.size()));
+    if (packed) {
+      Cursor groups(from.take(length * width));
+      const std::size_t leading = part.size() - std::min(part.size(), 8 * packed_group + part.size() % packed_group);
+      take_packed(groups, part.first(leading), width);  // Bytes follow these, so they take the fast way.
+      take_packed(groups, part.subspan(leading), width);
+      translate(part);
+    } else {
+      take_packed(from, part.first(1), (width + 7) / 8 * 8);
+      translate(part.first(1));
+      std::ranges::fill(part.subspan(1), part[0]);
+    }
+    values = values.subspan(part.size());
+  }
+}
+
 }  // namespace
 
 void put_packed(std::string& out, std::span<const std::int64_t> values, unsigned width) {
@@ -111,22 +133,17 @@ void put_runs(std::string& out, std::span<const std::int64_t> values, unsigned w
 }
 
 void take_runs(Cursor& from, std::span<std::int64_t> values, unsigned width) {
-  while (!values.empty() && from.expect(width <= 32)) {
-    const std::uint64_t head = from.take_unsigned(), length = head / 2;
-    if (!from.expect(length > 0 && length <= values.size())) return;
-    const bool packed = head % 2 == 1;
-    const auto part = values.first(std::min(packed ? length * packed_group : length, values.size()));
-    if (packed) {
-      Cursor groups(from.take(length * width));
-      const std::size_t leading = part.size() - std::min(part.size(), 8 * packed_group + part.size() % packed_group);
-      take_packed(groups, part.first(leading), width);  // Bytes follow these, so they take the fast way.
-      take_packed(groups, part.subspan(leading), width);
-    } else {
-      take_packed(from, part.first(1), (width + 7) / 8 * 8);
-      std::ranges::fill(part.subspan(1), part[0]);
+  take_translated_runs(from, values, width, [](std::span<std::int64_t>) {});
+}
+
+void take_indexed_runs(Cursor& from, std::span<std::int64_t> values, unsigned width,
+                       std::span<const std::int64_t> entries) {
+  take_translated_runs(from, values, width, [&from, entries](std::span<std::int64_t> indexes) {
+    for (std::int64_t& value : indexes) {
+      if (static_cast<std::size_t>(value) >= entries.size()) return void(from.expect(false));
+      value = entries[static_cast<std::size_t>(value)];
     }
-    values = values.subspan(part.size());
-  }
+  });
 }
 
 void put_deltas(std::string& out, std::span<const std::int64_t> values) {

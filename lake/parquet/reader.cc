@@ -64,21 +64,20 @@ void take_plain(Cursor& from, Type type, std::span<std::int64_t> values, Diction
     value = holds_bytes(type) ? texts.add(from.take(from.little<std::uint32_t>())) : from.little<std::int64_t>();
 }
 
-void take_indexed(Cursor& from, const std::vector<std::int64_t>& dictionary, std::span<std::int64_t> values) {
-  take_runs(from, values, from.little<std::uint8_t>());
-  const std::span<const std::int64_t> entries = dictionary;
-  for (std::int64_t& value : values) {
-    if (static_cast<std::size_t>(value) >= entries.size()) return void(from.expect(false));
-    value = entries[static_cast<std::size_t>(value)];
-  }
+// Unlike std::iota, blocks of a fixed size become vector instructions at -O2.
+void count_up(std::span<std::uint32_t> rows, std::uint32_t next) {
+  constexpr std::uint32_t block = 8;
+  for (; rows.size() >= block; rows = rows.subspan(block), next += block)
+    for (std::uint32_t i = 0; i < block; ++i) rows[i] = next + i;
+  std::iota(rows.begin(), rows.end(), next);
 }
 
 // Appends the rows that have a cell. Mostly none or all have one, which one run says.
 void take_presence(Cursor& runs, Span span, std::vector<std::uint32_t>& present) {
   if (Cursor run = runs; run.take_unsigned() == span.size() * 2 && run.take(1) == std::string_view("\0", 1)) return;
   if (Cursor run = runs; run.take_unsigned() == span.size() * 2 && run.take(1) == "\1") {
-    const auto added = present.insert(present.end(), span.size(), 0);
-    return std::iota(added, present.end(), static_cast<std::uint32_t>(span.from));
+    present.resize(present.size() + span.size());
+    return count_up(std::span(present).last(span.size()), static_cast<std::uint32_t>(span.from));
   }
   std::vector<std::int64_t> levels(span.size());
   take_runs(runs, levels, 1);
@@ -105,7 +104,7 @@ void take_chunk(Cursor& from, Type type, const Group& group, std::size_t first_r
   cells.values.resize(cells.rows.size());
   const auto values = std::span(cells.values).subspan(before);
   if (page.encoding == rle_dictionary)
-    take_indexed(body, dictionary, values);
+    take_indexed_runs(body, values, body.little<std::uint8_t>(), dictionary);
   else if (page.encoding == delta_binary_packed && physical_of(type) == physical_int64)
     take_deltas(body, values);
   else if (body.expect(page.encoding == plain))

@@ -8,13 +8,11 @@
 #include "lake/rows/fixed_columns.h"
 #include "lake/scan/record_maker.h"
 #include "streams/ask/lake_cells.h"
+#include "streams/ask/lake_plain.h"
 #include "streams/ask/lake_skipping.h"
 
 namespace edgelog::streams {
 namespace {
-
-// The form of a longer number depends on its digits.
-constexpr double plain_number_max = 1e14;
 
 // After one fraction, whole numbers change no type.
 unsigned with_form_of(double plain_number, unsigned forms) {
@@ -285,10 +283,7 @@ class PieceReader {
   Event event_;  // of the present row, without its key and value
 };
 
-}  // namespace
-
-Status take_piece(const ops::Archive& archive, const lake::Piece& piece, const LakeFields& fields, Portion& portion) {
-  if (!may_have_keys_of(portion.scope(), piece)) return Ok{};
+Status take_rows(const ops::Archive& archive, const lake::Piece& piece, const LakeFields& fields, Portion& portion) {
   const auto rows = archive.read(piece, fields.all);
   if (!rows) return rows.error();
   if (rows->count == 0) return Ok{};
@@ -307,6 +302,15 @@ Status take_piece(const ops::Archive& archive, const lake::Piece& piece, const L
   }
   reader.finish();
   return Ok{};
+}
+
+}  // namespace
+
+Status take_piece(const ops::Archive& archive, const lake::Piece& piece, const LakeFields& fields, Portion& portion) {
+  if (!may_have_keys_of(portion.scope(), piece)) return Ok{};
+  const auto was_plain = take_plain_piece(archive, piece, fields, portion);
+  TRY(was_plain);
+  return *was_plain ? Status(Ok{}) : take_rows(archive, piece, fields, portion);
 }
 
 }  // namespace edgelog::streams

@@ -14,6 +14,26 @@ std::string_view place_name(std::string_view key, Shortcut::Place place) {
 
 }  // namespace
 
+// GCC would keep `sum` and `lost` in one vector register, so that each addition waits for the compensation of the last.
+void NumberSummary::add(std::span<const double> values, std::size_t step) {
+  double total = sum, newly_lost = 0, low = HUGE_VAL, high = -HUGE_VAL;
+  std::int64_t added = 0;
+  for (std::size_t i = 0; i < values.size(); i += step) {
+    const double value = values[i], after = total + value;
+    if (std::isnan(value)) continue;
+    newly_lost += lost_in_addition(total, value, after);
+    total = after;
+    low = std::min(low, value);
+    high = std::max(high, value);
+    ++added;
+  }
+  sum = total;
+  lost += newly_lost;
+  least = std::min(least, low);
+  greatest = std::max(greatest, high);
+  count += added;
+}
+
 std::size_t Partials::Hash::operator()(const Identity& identity) const {
   constexpr std::uint64_t odd = 0x9e3779b97f4a7c15;
   return (static_cast<std::uint64_t>(identity.period) * odd + identity.band) * odd + identity.place;
@@ -61,16 +81,11 @@ std::size_t Partials::find_row(std::size_t place, Millis time, std::uint32_t ban
   return last.row = found->second;
 }
 
-// The copy of a summary stays in registers.
 void Partials::add_to(std::size_t row, std::size_t events, const double* values) {
   heads_[row].events += static_cast<std::int64_t>(events);
-  for (std::size_t number = 0; number < width_; ++number) {
-    if (!fold_.numbers[number].is_aggregated) continue;
-    NumberSummary summary = summaries_[row * width_ + number];
-    for (std::size_t i = number; i < events * width_; i += width_)
-      if (!std::isnan(values[i])) summary.add(values[i]);
-    summaries_[row * width_ + number] = summary;
-  }
+  for (std::size_t number = 0; number < width_; ++number)
+    if (fold_.numbers[number].is_aggregated)
+      summaries_[row * width_ + number].add(std::span(values, events * width_).subspan(number), width_);
 }
 
 void Partials::add(const Partial& partial) {

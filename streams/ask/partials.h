@@ -18,7 +18,8 @@ struct NumberSummary {
   double sum = 0, lost = 0, least = HUGE_VAL, greatest = -HUGE_VAL;
   std::int64_t count = 0;
 
-  void add(double value) { merge({value, value, 0, value, value, 1}); }
+  // Adds every `step`th value that is not NULL.
+  void add(std::span<const double> values, std::size_t step);
   void merge(const NumberSummary& more) {
     const double after = sum + more.sum;
     lost += lost_in_addition(sum, more.sum, after) + more.lost;
@@ -54,6 +55,11 @@ class Partials {
       while (to < count && last.has(time_at(to), compares_ ? band_of(values + to * width_) : 0)) ++to;
       add_to(row, to - from, values + from * width_);
     }
+  }
+  // The same for events whose times all lie in the period of `time`.
+  void add_all_at(std::size_t place, std::size_t count, Millis time, const double* values) {
+    if (compares_) return add_all(place, count, [time](std::size_t) { return time; }, values);
+    add_to(row_for(place, time, values), count, values);
   }
   void add(const Partial& partial);
 

@@ -13,45 +13,66 @@
 namespace edgelog::streams {
 namespace {
 
-void limit_number(const TopicUse& use, const Expression& subject, std::string_view comparison,
+bool limit_number(const TopicUse& use, const Expression& subject, std::string_view comparison,
                   const Expression& constant, Shortcut& filter) {
   const std::string field = use.field_in(subject);
   const auto bound =
       field.empty() || !use.is_column(subject, plain(subject).name) ? std::nullopt : use.number_in(constant);
-  if (!bound) return;
+  if (!bound) return false;
   Shortcut::Number& number = filter.number_for(plain(subject).name, field);
   if (comparison[0] != '<')
     number.least = std::max(number.least, comparison == ">" ? std::nextafter(*bound, HUGE_VAL) : *bound);
   if (comparison[0] != '>')
     number.greatest = std::min(number.greatest, comparison == "<" ? std::nextafter(*bound, -HUGE_VAL) : *bound);
   filter.way = Shortcut::Way::filter;
+  return true;
 }
 
-void add_to_filter(const TopicUse& use, const Expression& enclosed, Shortcut& filter) {
+// Returns whether the condition is nothing but such limits.
+bool add_to_filter(const TopicUse& use, const Expression& enclosed, Shortcut& filter) {
   const Expression& condition = plain(enclosed);
   const std::vector<Expression>& operands = condition.operands;
-  if (condition.negated) return;
+  if (condition.negated) return false;
   if (is_operation(condition, {"and"})) {
-    for (const Expression& operand : operands) add_to_filter(use, operand, filter);
-  } else if (is_operation(condition, {"between"}) && operands.size() == 3) {
-    limit_number(use, operands[0], ">=", operands[1], filter);
-    limit_number(use, operands[0], "<=", operands[2], filter);
-  } else if (is_operation(condition, {"=", "<", "<=", ">", ">="})) {
-    limit_number(use, operands[0], condition.name, operands[1], filter);
-    limit_number(use, operands[1], mirrored(condition.name), operands[0], filter);
+    bool is_whole = true;
+    for (const Expression& operand : operands) is_whole &= add_to_filter(use, operand, filter);
+    return is_whole;
   }
+  if (is_operation(condition, {"between"}) && operands.size() == 3) {
+    const bool has_least = limit_number(use, operands[0], ">=", operands[1], filter);
+    return limit_number(use, operands[0], "<=", operands[2], filter) && has_least;
+  }
+  return is_operation(condition, {"=", "<", "<=", ">", ">="}) &&
+         (limit_number(use, operands[0], condition.name, operands[1], filter) ||
+          limit_number(use, operands[1], mirrored(condition.name), operands[0], filter));
 }
 
-Shortcut plan_filter(const Question& question, const std::string& topic) {
+struct PlannedFilter {
+  Shortcut filter;
+  bool is_whole_condition = false;
+};
+
+PlannedFilter plan_filter(const Question& question, const std::string& topic) {
   // A window whose events all fail the condition would still answer.
   if (!question.window.empty() && may_answer_without_records(question.sql)) return {};
-  Shortcut filter;
+  PlannedFilter planned;
   int uses = 0;
   for_each_use(question.sql, topic, [&](const TopicUse& use) {
     ++uses;
-    if (use.where() != nullptr) add_to_filter(use, *use.where(), filter);
+    if (use.where() != nullptr) planned.is_whole_condition = add_to_filter(use, *use.where(), planned.filter);
   });
-  return uses == 1 ? filter : Shortcut{};
+  return uses == 1 ? planned : PlannedFilter{};
+}
+
+// Any other part of the WHERE has to see the partial rows, since it may cause a note or a refusal.
+void limit_fold(const PlannedFilter& planned, Shortcut& fold) {
+  if (!planned.is_whole_condition) return;
+  for (const Shortcut::Number& limited : planned.filter.numbers) {
+    const auto number = std::ranges::find(fold.numbers, limited.column, &Shortcut::Number::column);
+    if (number == fold.numbers.end()) continue;
+    number->least = limited.least;
+    number->greatest = limited.greatest;
+  }
 }
 
 }  // namespace
@@ -90,7 +111,12 @@ std::vector<Shortcut> shortcuts_of(const Question& question, const Query& outlin
   for (std::size_t i = 0; i < all.size(); ++i) {
     all[i] = plan_fold(question, outline, outline.sources[i].topic, directory);
     // consumption() needs the readings that fail the condition too.
-    if (!all[i] && outline.silence == 0) all[i] = plan_filter(question, outline.sources[i].topic);
+    if (outline.silence > 0) continue;
+    const PlannedFilter planned = plan_filter(question, outline.sources[i].topic);
+    if (all[i])
+      limit_fold(planned, all[i]);
+    else
+      all[i] = planned.filter;
   }
   return all;
 }

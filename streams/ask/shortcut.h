@@ -2,6 +2,7 @@
 // How a question can spare the SELECT most events of a topic. It is planned from the text alone, before any event is
 // read, so it rests on assumptions about the fields. Where one fails, the question reads again without a shortcut.
 // docs/internals/decisions/reads.md gives the reasons.
+#include <cmath>
 #include <limits>
 #include <span>
 
@@ -30,8 +31,10 @@ struct Shortcut {
     std::string field;   // as the SELECT spells it; empty for consumption()
     bool is_aggregated = false;
     std::vector<double> cuts = {};  // the constants with which it is compared, in rising order
-    // A filter passes these, and what lies between them.
+    // The WHERE passes at most these, and what lies between them.
     double least = -std::numeric_limits<double>::infinity(), greatest = std::numeric_limits<double>::infinity();
+
+    bool is_limited() const { return std::isfinite(least) || std::isfinite(greatest); }
   };
 
   Way way = Way::none;

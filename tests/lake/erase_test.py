@@ -231,6 +231,7 @@ class Erase(UnionTest):
         world.watch.start()
         until(lambda: self.numbers() == [0, 2], self.numbers)
         self.assert_readers_find([0, 2])
+        self.assert_statistics_count(2)
         stored = world.edgelog(
             'lake', 'erase', 'climate', '--where', 'card=A', '--dry-run', '--json', '--worker-config', lake.file
         )

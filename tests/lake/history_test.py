@@ -99,6 +99,7 @@ class OneHistory(UnionTest):
         world.edgelog('topic', 'create', 'edgelog.undone', '--compact', '--partitions', '1')
         world.edgelog('produce', 'edgelog.undone', '--key', str(self.producer_of_import()), lines='{"v":1}\n')
         self.assert_questions_find([0])
+        self.assert_statistics_count(1)
         self.assertEqual((self.numbers(), self.charted(), self.consumed('--from', '1d')), ([0], 1, [0]))
 
     def producer_of_import(self):

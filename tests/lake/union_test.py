@@ -57,6 +57,11 @@ class UnionTest(harness.TestCase):
             [{'events': len(numbers), 'n': sum(numbers)}],
         )
 
+    def assert_statistics_count(self, events):
+        """The bounds of the lake's files rule out every row here."""
+        asked = self.world.run('query', 'SELECT site, count(*) FROM climate WHERE n < -1 GROUP BY 1')
+        self.assertIn(f'no rows; the period has {events} events', asked.stderr)
+
     def fetch(self, lake, path, headers):
         return self.ask_catalog(lake, path, headers)[0]
 
