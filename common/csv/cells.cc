@@ -50,6 +50,12 @@ class Scanner {
   std::size_t at_ = 0;
 };
 
+// Most cells begin and end with a visible character of ASCII.
+std::string_view trimmed(std::string_view cell) {
+  const auto is_visible = [](unsigned char c) { return c > ' ' && c < 0x7f; };
+  return !cell.empty() && is_visible(cell.front()) && is_visible(cell.back()) ? cell : text::trim(cell);
+}
+
 }  // namespace
 
 bool Cells::blank() const {
@@ -70,13 +76,13 @@ void split(std::string_view row, Dialect dialect, Cells& cells) {
     for (Scanner scanner(row, dialect.delimiter); scanner.more();) {
       const std::size_t begin = cells.unquoted.size();
       scanner.next(&cells.unquoted);
-      cells.at.push_back(text::trim(std::string_view(cells.unquoted).substr(begin)));
+      cells.at.push_back(trimmed(std::string_view(cells.unquoted).substr(begin)));
     }
     return;
   }
   for (std::size_t at = 0; at <= row.size();) {
     const std::size_t end = std::min(row.find(dialect.delimiter, at), row.size());
-    cells.at.push_back(text::trim(row.substr(at, end - at)));
+    cells.at.push_back(trimmed(row.substr(at, end - at)));
     at = end + 1;
   }
 }

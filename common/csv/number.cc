@@ -32,6 +32,7 @@ struct Number {
 
 using text::is_digit;
 
+bool is_letter(char c) { return (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z'); }
 bool all_digits(std::string_view text) { return std::all_of(text.begin(), text.end(), is_digit); }
 
 // Signs and digits of other scripts and typography as ASCII; empty: something else is there.
@@ -86,7 +87,8 @@ bool take_exponent(std::string_view& text, std::string& exponent) {
 bool is_missing(std::string_view cell) {
   constexpr std::array<std::string_view, 8> marks{"nan", "inf", "infinity", "n/a", "#n/a", "null", "-", "--"};
   if (cell.starts_with('#') && (cell.ends_with('!') || cell.ends_with('?'))) return true;
-  const std::string lower = text::lower_case(cell.substr(0, 16));
+  if (cell.size() > sizeof "-infinity" || std::ranges::any_of(cell, is_digit)) return false;
+  const std::string lower = text::lower_case(cell);
   std::string_view mark = lower;
   if (mark.size() > 2 && (mark[0] == '-' || mark[0] == '+')) mark.remove_prefix(1);
   return std::find(marks.begin(), marks.end(), mark) != marks.end();
@@ -165,6 +167,7 @@ std::string to_json(const Number& number, Decimal decimal) {
 
 Reading NumberColumn::read(std::string_view cell, std::string& json) {
   if (cell.empty()) return Reading::blank;
+  if (is_letter(cell[0])) return is_missing(cell) ? Reading::blank : Reading::other;
   const bool as_it_stands = text::is_json_number(cell);
   if (as_it_stands && (decimal_ == Decimal::point || cell.find('.') == std::string_view::npos)) {
     json = cell;

@@ -5,6 +5,7 @@
 
 #include <algorithm>
 #include <cstdlib>
+#include <cstring>
 #include <memory>
 
 #include "common/csv/advice.h"
@@ -14,12 +15,22 @@
 namespace edgelog::csv {
 namespace {
 
+bool is_ascii(std::string_view text) {
+  std::uint64_t bits = 0;
+  for (std::uint64_t eight = 0; text.size() >= sizeof eight; text.remove_prefix(sizeof eight)) {
+    std::memcpy(&eight, text.data(), sizeof eight);
+    bits |= eight;
+  }
+  for (const char byte : text) bits |= static_cast<unsigned char>(byte);
+  return (bits & 0x8080808080808080U) == 0;
+}
+
 // macOS may write an accent, a kana's voicing or a Hangul vowel as a character of its own. Such a key would look like a
 // device's, and not equal it. Other lines stay as they are, since NFC also replaces some characters of Japanese names.
 void compose_accents(text::Line& line, std::string& storage) {
   constexpr std::string_view marks[] = {"\xcc", "\xe3\x82\x99", "\xe3\x82\x9a", "\xe1\x85"};
   const auto is_there = [&](std::string_view mark) { return line.text.find(mark) != std::string_view::npos; };
-  if (!line.fault.empty() || std::ranges::none_of(marks, is_there)) return;
+  if (!line.fault.empty() || is_ascii(line.text) || std::ranges::none_of(marks, is_there)) return;
   utf8proc_uint8_t* normal = nullptr;
   const auto size = utf8proc_map(reinterpret_cast<const utf8proc_uint8_t*>(line.text.data()), std::ssize(line.text),
                                  &normal, UTF8PROC_COMPOSE);

@@ -106,11 +106,23 @@ std::optional<WrittenClock> read_written_clock(std::string_view rest) {
   return in_range && read_utc_offset(rest, clock) ? std::optional(clock) : std::nullopt;
 }
 
+// Each date and each time of day has at least two numbers.
+bool has_two_numbers(std::string_view cell) {
+  int numbers = 0;
+  bool was_digit = false;
+  for (const char letter : cell) {
+    const bool is_digit = text::is_digit(letter);
+    numbers += is_digit && !was_digit ? 1 : 0;
+    was_digit = is_digit;
+  }
+  return numbers >= 2;
+}
+
 }  // namespace
 
 std::optional<WrittenTime> read_written_time(std::string_view cell) {
   constexpr std::size_t size_max = 48;
-  if (cell.size() > size_max) return std::nullopt;
+  if (cell.size() > size_max || !has_two_numbers(cell)) return std::nullopt;
   const std::string lower = text::lower_case(cell);
   std::string_view rest = lower;
   WrittenTime written;

@@ -64,7 +64,7 @@ Status Answer::open(const std::string& window, bool spans_period) {
 }
 
 Status Answer::open_select_of_query() {
-  auto select = open_select(query_, directory_, stop_);
+  auto select = open_select(query_, directory_, stop_, {question_.table_copies.get()});
   if (select) {
     select_ = std::move(*select);
     select_->non_numbers().keep_quiet();

@@ -22,6 +22,7 @@
 #include "streams/ask/undelivered.h"
 #include "streams/sql/other_dialects.h"
 #include "streams/sql/syntax.h"
+#include "streams/sql/table_copies.h"
 
 namespace edgelog::streams {
 namespace {
@@ -93,7 +94,7 @@ Result<Query> checked_outline(const Question& question, const std::vector<TopicF
                           question.window.empty() ? "1d" : question.window);
   if (!outline) return outline;
   const std::atomic<bool> stop{false};
-  if (const auto select = open_select(*outline, directory, stop); !select) {
+  if (const auto select = open_select(*outline, directory, stop, {question.table_copies.get(), true}); !select) {
     const Error& error = select.error();  // A table that cannot be loaded is Code::corrupt.
     if (error.code == malformed_select || error.code == Code::corrupt) return Error{Code::invalid, error.what};
   }
@@ -293,6 +294,7 @@ Status ask(Question question) {
     if (!topic) return topic.error();
     question.result_topic = *topic;
   }
+  question.table_copies = std::make_shared<TableCopies>();
   const auto outline = checked_outline(question, *topics, directory);
   if (!outline) return outline.error();
   TRY(with_flags(read_joined_topics(question, *outline, cluster), "--memory or fewer fields"));

@@ -18,6 +18,7 @@ namespace edgelog::streams {
 
 enum class AnswerFormat : unsigned char { table, csv, csv_with_semicolons, json, none };
 
+class TableCopies;
 class TopicTable;
 
 // A topic that --table names.
@@ -38,6 +39,7 @@ struct Question {
   std::string period;                                       // its length as a duration, if that is known
   std::string window, zone, memory, scratch;                // as in a query file; empty: not given
   std::vector<std::pair<std::string, std::string>> tables;  // name and file
+  std::shared_ptr<TableCopies> table_copies;                // of those files
   std::vector<JoinedTopic> joined_topics;
   std::shared_ptr<const ops::ReplacementList> replacements;  // null unless the SELECT calls consumption()
   std::vector<std::string> event_topics;                     // They hold rows, but --events asks for every version.

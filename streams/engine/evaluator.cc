@@ -33,8 +33,8 @@ bool is_early(const Query& query, const Output& result) {
 }
 
 Result<std::unique_ptr<Select>> open_select(const Query& query, const std::string& directory,
-                                            const std::atomic<bool>& stop) {
-  auto select = Select::open(query, directory, stop);
+                                            const std::atomic<bool>& stop, SelectOptions options) {
+  auto select = Select::open(query, directory, stop, options);
   if (!select) return select;
   const bool has_views = std::ranges::any_of(query.sources, &Source::around);
   if ((*select)->uses_previous() && (has_views || query.session || query.early > 0))

@@ -20,7 +20,7 @@ bool is_early(const Query& query, const Output& result);
 
 // Select::open(), and the checks that concern both the SELECT and the kind of its windows.
 Result<std::unique_ptr<Select>> open_select(const Query& query, const std::string& directory,
-                                            const std::atomic<bool>& stop);
+                                            const std::atomic<bool>& stop, SelectOptions options = {});
 
 class Evaluator {
  public:

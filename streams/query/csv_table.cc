@@ -29,6 +29,8 @@ Status add_csv_boolean(std::string_view cell, const Field& field, std::string& r
   return Ok{};
 }
 
+bool marks_fraction(char c) { return c == '.' || c == 'e' || c == 'E'; }
+
 // Sees all cells of a column once to learn its type and decimal sign, then converts them.
 class CsvColumn {
  public:
@@ -37,14 +39,15 @@ class CsvColumn {
   void survey(std::string_view cell) {
     const csv::Reading reading = numbers_.read(cell, number_);
     if (reading == csv::Reading::blank) return;
+    if (reading == csv::Reading::other) return void(++texts_);
     // Room 007 and the telephone number +4930123456 are names.
-    const bool whole = cell.find_first_of(".,") == std::string_view::npos;
+    const bool whole = std::ranges::none_of(cell, [](char c) { return c == '.' || c == ','; });
     const bool code =
         whole && ((cell[0] == '0' && cell.size() > 1) || (cell[0] == '+' && cell.size() > 6) || cell.size() > 18);
-    has_codes_ |= code && reading != csv::Reading::other;
-    if (reading == csv::Reading::other || code)
+    has_codes_ |= code;
+    if (code)
       ++texts_;
-    else if (reading != csv::Reading::good || number_.find_first_of(".eE") != std::string::npos)
+    else if (reading != csv::Reading::good || std::ranges::any_of(number_, marks_fraction))
       ++fractions_;
     else
       ++integers_;
@@ -149,8 +152,9 @@ Status read_csv(const TableSpec& spec, const std::function<DateUse(std::string_v
     if (fields[i].type == Type::text && dates[i].has_dates()) fields[i].guess = Field::Guess::dates;
   }
   TRY(begin(fields));
+  std::string row;
   return each_csv_row(*second, [&](const auto& cells) -> Status {
-    std::string row;
+    row.clear();
     for (std::size_t i = 0; i < cells.size(); ++i)
       TRY(dates[i].converts() && !cells[i].empty() ? dates[i].convert(cells[i], fields[i].name, row)
                                                    : columns[i].convert(cells[i], fields[i], row));

@@ -6,6 +6,7 @@
 #include "common/io/loop.h"
 #include "common/text/iso8601.h"
 #include "streams/sql/api.h"
+#include "streams/sql/table_copies.h"
 
 namespace edgelog::streams {
 namespace {
@@ -16,8 +17,8 @@ constexpr int value_bytes_max = 16 << 20;
 }  // namespace
 
 Result<std::unique_ptr<Select>> Select::open(const Query& query, const std::string& directory,
-                                             const std::atomic<bool>& stop) {
-  std::unique_ptr<Select> select(new Select(query, directory, stop));
+                                             const std::atomic<bool>& stop, SelectOptions options) {
+  std::unique_ptr<Select> select(new Select(query, directory, stop, options));
   TRY(select->set_up(directory));
   TRY(select->prepare_with_event_columns());
   TRY(select->check_without_rows());
@@ -44,11 +45,18 @@ Status Select::set_up(const std::string& directory) {
   add_row_check(database_, query_.is_question() || query_.strict ? nullptr : &several_rows_);
   if (query_.strict) TRY(use_zone());
   add_time_values();
+  return add_tables(directory);
+}
+
+Status Select::add_tables(const std::string& directory) {
+  for (const TableSpec& spec : query_.tables) tables_.emplace_back(database_, query_, spec);
+  if (options_.copies != nullptr) TRY(options_.copies->load(database_, tables_, query_, directory));
   for (const Source& source : query_.sources)
     if (!sources_.emplace_back(query_, source, directory).create(database_))
       return Error{Code::invalid,
                    fmt::format("{}: from.{}: {}", query_.path, source.name, sqlite3_errmsg(database_.handle()))};
-  for (const TableSpec& spec : query_.tables) TRY(tables_.emplace_back(database_, query_, spec).load());
+  for (Table& table : tables_)
+    if (options_.copies == nullptr || !table.is_of_file()) TRY(table.load());
   return Ok{};
 }
 
@@ -132,7 +140,8 @@ Status Select::prepare(std::string& complaint) {
   if (uses_previous() && !encoder_.has_key())
     return query_.sql_error(Code::invalid, "previous() needs a result column named key");
   previous_.fields = encoder_.fields();
-  for (Table& table : tables_) TRY(table.index(compiled_.reads, compiled_.compared_as_numbers));
+  if (options_.only_checks) return Ok{};
+  for (Table& table : tables_) TRY(table.index(compiled_));
   return Ok{};
 }
 

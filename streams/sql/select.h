@@ -20,11 +20,18 @@
 
 namespace edgelog::streams {
 
+class TableCopies;
+
+struct SelectOptions {
+  TableCopies* copies = nullptr;  // Null: it reads the files of its tables.
+  bool only_checks = false;       // It will not run, so its tables need no indexes.
+};
+
 class Select {
  public:
   // `query` and `stop` outlive it; `stop` interrupts a run. `directory` takes scratch files.
   static Result<std::unique_ptr<Select>> open(const Query& query, const std::string& directory,
-                                              const std::atomic<bool>& stop);
+                                              const std::atomic<bool>& stop, SelectOptions options = {});
 
   KeyedRows& rows(std::size_t source) { return sources_[source].rows; }
   // Those that the SELECT reads. Each row has their cells after those of its declared fields.
@@ -55,14 +62,16 @@ class Select {
   Previous& previous() { return previous_; }
 
  private:
-  Select(const Query& query, const std::string& directory, const std::atomic<bool>& stop)
+  Select(const Query& query, const std::string& directory, const std::atomic<bool>& stop, SelectOptions options)
       : query_(query),
         stop_(stop),
+        options_(options),
         heap_(query.memory),
         files_(directory, query.scratch),
         previous_(query),
         non_numbers_(query) {}
   Status set_up(const std::string& directory);
+  Status add_tables(const std::string& directory);
   void add_time_values();
   Status use_zone();
   Millis now() const;  // what 'now' stands for in this run
@@ -77,6 +86,7 @@ class Select {
 
   const Query& query_;
   const std::atomic<bool>& stop_;
+  const SelectOptions options_;
   HeapLimit heap_;
   TemporaryFiles files_;
   Previous previous_;

@@ -4,7 +4,9 @@
 #include <fmt/ranges.h>
 #include <sys/stat.h>
 
+#include <algorithm>
 #include <bit>
+#include <set>
 
 #include "streams/query/csv_table.h"
 #include "streams/sql/api.h"
@@ -12,6 +14,34 @@
 #include "streams/sql/table_file.h"
 
 namespace edgelog::streams {
+namespace {
+
+// Indexes on fewer rows cost next to nothing.
+constexpr std::size_t large_table_rows = 20'000;
+
+// Whether the statement finds the table's rows only by equality. The bytecode tells, whatever alias the table has
+// (https://sqlite.org/opcode.html#OpenRead).
+bool only_looks_up(sqlite::Database& database, const std::string& table, const sqlite::Statement& statement) {
+  enum { address, opcode, p1, p2, p3, p4, p5 };
+  constexpr std::int64_t seeks_equal = 2;
+  auto trees = database.prepare("SELECT rootpage FROM sqlite_schema WHERE tbl_name = ?");
+  auto code = database.prepare(fmt::format("EXPLAIN {}", sqlite3_sql(statement.handle())));
+  if (!trees || !code) return false;
+  trees->bind(1, std::string_view(table));
+  std::set<std::int64_t> roots, cursors;
+  for (auto row = trees->step(); row && *row; row = trees->step()) roots.insert(trees->integer(0));
+  for (auto row = code->step(); row && *row; row = code->step()) {
+    const std::string_view name = code->text(opcode);
+    const bool opens = name == "OpenRead" || name == "ReopenIdx";
+    if (opens && roots.contains(code->integer(p2)) && (code->integer(p5) & seeks_equal) == 0)
+      cursors.insert(code->integer(p1));
+    const bool scans = name == "Rewind" || name == "Last" || name.starts_with("SeekG") || name.starts_with("SeekL");
+    if (scans && cursors.contains(code->integer(p1))) return false;
+  }
+  return true;
+}
+
+}  // namespace
 
 Status Table::located(Status status) const {
   if (status) return status;
@@ -22,16 +52,19 @@ Status Table::located(Status status) const {
 }
 
 Status Table::load() {
-  if (!spec_.topic.empty()) return located(load_topic());
-  doubt_.clear();
+  if (!is_of_file()) return located(load_topic());
+  loaded_ = {};
   file_.reset();
   unlocked_ = false;
   version_ = file_version();
   if (is_sqlite_file(spec_.file, version_[1])) return located(load_sqlite());
+  const auto add_row = [this](std::string_view cells) {
+    ++loaded_.rows;
+    return insert(cells);
+  };
   return located(read_csv(
       spec_, [&](std::string_view column) { return use_of_dates(query_, column); },
-      [&](const auto& fields) { return create_keyed(fields); }, [&](std::string_view cells) { return insert(cells); },
-      doubt_));
+      [&](const auto& fields) { return create_keyed(fields); }, add_row, loaded_.doubt));
 }
 
 // A commit in WAL mode leaves the file's time unchanged; data_version shows it.
@@ -43,11 +76,12 @@ Table::Version Table::file_version() {
           unlocked_ ? wal_bytes(spec_.file) : 0,  commits ? *commits : -1};
 }
 
-bool Table::file_changed() { return spec_.topic.empty() && file_version() != version_; }
+bool Table::file_changed() { return is_of_file() && file_version() != version_; }
 
 Status Table::create(const std::vector<std::string>& columns, bool keyed) {
   const std::string name = identifier(spec_.name);
-  const std::string end = keyed ? fmt::format(", PRIMARY KEY ({})) WITHOUT ROWID", identifier(key_column_)) : ")";
+  const std::string end =
+      keyed ? fmt::format(", PRIMARY KEY ({})) WITHOUT ROWID", identifier(loaded_.key_column)) : ")";
   TRY(database_.execute(
       fmt::format("DROP TABLE IF EXISTS {0}; CREATE TABLE {0} ({1}{2}", name, fmt::join(columns, ", "), end)));
   auto statement = database_.prepare(
@@ -60,7 +94,7 @@ Status Table::create(const std::vector<std::string>& columns, bool keyed) {
 Status Table::create_keyed(const std::vector<Field>& fields) {
   std::vector<std::string> columns;
   for (const Field& field : fields) columns.push_back(column_definition(field));
-  key_column_ = fields.front().name;
+  loaded_.key_column = fields.front().name;
   return create(columns, true);
 }
 
@@ -76,9 +110,9 @@ Status Table::insert(std::string_view cells) {
   }
   Status status = insert_.run();
   if (status || (sqlite3_errcode(database_.handle()) & 0xff) != SQLITE_CONSTRAINT) return status;
-  return Error{
-      Code::invalid,
-      fmt::format("the first column, {}, is the table's key; here it is empty or repeats an earlier row", key_column_)};
+  return Error{Code::invalid,
+               fmt::format("the first column, {}, is the table's key; here it is empty or repeats an earlier row",
+                           loaded_.key_column)};
 }
 
 Status Table::load_sqlite() {
@@ -103,7 +137,7 @@ Status Table::copy_rows() {
   const int count = sqlite3_column_count(rows->handle());
   const auto columns = columns_for_copy(*rows);
   if (!columns) return columns.error();
-  key_column_.clear();
+  loaded_.key_column.clear();
   TRY(create(*columns, false));
   for (auto more = rows->step(); !more || *more; more = rows->step()) {
     if (!more) return more.error();
@@ -138,14 +172,27 @@ Status Table::apply(std::string_view key, std::optional<std::string_view> value)
   return std::has_single_bit(++applied_) ? analyze() : Ok{};
 }
 
-Status Table::index(const ColumnNames& reads, const ColumnNames& compared_as_numbers) {
-  for (const auto& [table, column] : compared_as_numbers)
+// Each further index of a large table would take as long as reading its file.
+Result<bool> Table::needs_only_key(const Compiled& select) {
+  const auto is_other_column = [this](const auto& name) {
+    return name.first == spec_.name && name.second != loaded_.key_column;
+  };
+  if (loaded_.rows < large_table_rows || std::ranges::any_of(select.compared_as_numbers, is_other_column)) return false;
+  TRY(analyze());
+  return only_looks_up(database_, spec_.name, select.statement);
+}
+
+Status Table::index(const Compiled& select) {
+  for (const auto& [table, column] : select.compared_as_numbers)
     if (table == spec_.name)
       TRY(located(database_.execute(fmt::format("CREATE INDEX IF NOT EXISTS {} ON {} (comparable({}))",
                                                 identifier(fmt::format("{} by number in {}", table, column)),
                                                 identifier(table), identifier(column)))));
-  for (const auto& [table, column] : reads) {
-    if (table != spec_.name || column.empty() || column == key_column_ || column == "ROWID") continue;
+  const auto is_done = needs_only_key(select);
+  TRY(is_done);
+  if (*is_done) return Ok{};
+  for (const auto& [table, column] : select.reads) {
+    if (table != spec_.name || column.empty() || column == loaded_.key_column || column == "ROWID") continue;
     const std::string sql = fmt::format("CREATE INDEX IF NOT EXISTS {} ON {} ({})", identifier(table + " by " + column),
                                         identifier(table), identifier(column));
     TRY(located(database_.execute(sql)));

@@ -13,14 +13,24 @@ namespace edgelog::streams {
 
 class Table {
  public:
+  // What load() has learned beside the rows.
+  struct Loaded {
+    std::string key_column, doubt;
+    std::size_t rows = 0;  // of a CSV file
+  };
+
   Table(sqlite::Database& database, const Query& query, const TableSpec& spec)
       : database_(database), query_(query), spec_(spec) {}
 
   // Replaces the copy. That of a topic starts empty.
   Status load();
+  const Loaded& loaded() const { return loaded_; }
+  // In the place of load(), if the database has the rows already.
+  void adopt(const Loaded& loaded) { loaded_ = loaded; }
+  bool is_of_file() const { return spec_.topic.empty(); }
   bool file_changed();
-  const std::string& doubt() const { return doubt_; }  // see Select::doubt()
-  Status index(const ColumnNames& reads, const ColumnNames& compared_as_numbers);
+  const std::string& doubt() const { return loaded_.doubt; }  // see Select::doubt()
+  Status index(const Compiled& select);
   // Applies a record of the table's topic; no value deletes the row. So does a bad one, with Code::invalid.
   Status apply(std::string_view key, std::optional<std::string_view> value);
 
@@ -34,6 +44,7 @@ class Table {
   Status copy_rows();
   Status load_topic();
   Status analyze();
+  Result<bool> needs_only_key(const Compiled& select);
   Status located(Status status) const;
 
   sqlite::Database& database_;
@@ -42,7 +53,7 @@ class Table {
   std::optional<sqlite::Database> file_;
   bool unlocked_ = false;  // see TableFile
   Version version_{};
-  std::string key_column_, doubt_;
+  Loaded loaded_;
   sqlite::Statement insert_, erase_;
   Decoder decoder_;
   std::size_t applied_ = 0;

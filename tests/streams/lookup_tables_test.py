@@ -138,3 +138,17 @@ class Questions(live.TestCase):
         self.assertNotIn('site_text', self.stderr)
         self.rows("SELECT count(*) FROM climate WHERE site = 'Rotterdam'")
         self.assertNotIn('site_text', self.stderr)
+
+    def test_a_large_file_gives_the_same_rows_by_any_column_and_without_room_for_its_copy(self):
+        file = self.stage.dir / 'devices.csv'
+        rows = ''.join(f'd{n},room {n} in the north wing,{n % 7}\n' for n in range(30_000))
+        file.write_text(f'name;place;floor\n{rows}hall,lab,8\nlab,hall,9\n'.replace(',', ';'))
+        joined = 'SELECT floor, count(*) FROM climate c JOIN devices d ON d.{} = c.device GROUP BY 1 ORDER BY 1'
+        for flags in ((), ('--scratch', '1MiB')):
+            self.assertEqual(self.rows(joined.format('name'), '--table', f'devices={file}', *flags), [(8, 3), (9, 1)])
+        self.assertEqual(self.rows(joined.format('place'), '--table', f'devices={file}'), [(8, 1), (9, 3)])
+        both = 'SELECT DISTINCT tenant, floor FROM climate JOIN rooms USING (key) JOIN devices ON name = device ORDER BY 2'
+        self.assertEqual(self.rows(both, '--table', 'rooms', '--table', f'devices={file}'), [('Birch', 8), ('Alder', 9)])
+        file.write_text(file.read_text() + 'd7;again;1\n')
+        self.rows(joined.format('name'), '--table', f'devices={file}', code=2)
+        self.assertRegex(self.stderr, 'devices.csv:30004: the first column, name, is the table.s key')
