@@ -6,11 +6,11 @@ They include a new connection, and for `edgelog query` and psql
 the start of the program. Every answer is compared with PostgreSQL's. Among 100 sites, it then measures the delays of a
 producer and of alarms, without and with a question over the fleet. The fleet's questions are asked again with a lake.
 The second part reads a building's year from the lake, alone and among ten, beside DuckDB. The third asks
-about a year of 100 sites in the lake, beside DuckDB.
+about a year of 100 sites in the lake, beside DuckDB. The fourth joins a large lookup file, beside sqlite3.
 
   ./run bench reads                  100 and 1,000 sites, and 365 days
   ./run bench reads --quick          10 and 100 sites, and 36 days
-  ./run bench reads --only years     one of the three parts
+  ./run bench reads --only years     one of the four parts
   ./run bench reads --before DIR     also the readers of other programs, on the first fleet
 """
 
@@ -30,6 +30,7 @@ from console import Console
 from procs import get, programs
 
 from tests.bench.reads_delays import measure_delays
+from tests.bench.reads_lookup import measure_lookup
 from tests.bench.reads_sites import measure_sites
 from tests.bench.reads_years import Answer, against_goal, lake_total, measure_years, start_lake, timed
 from tests.connect.databases import Postgres
@@ -247,7 +248,7 @@ def main() -> None:
     parser.add_argument('--before', type=Path, metavar='DIR', help='programs to compare with')
     parser.add_argument('--batch', type=int, default=10, choices=(1, 2, 5, 10, 100), help='events in a batch; default: 10')
     parser.add_argument('--rounds', type=int, default=7)
-    parser.add_argument('--only', choices=('fleet', 'years', 'sites'), help='one of the three parts')
+    parser.add_argument('--only', choices=('fleet', 'years', 'sites', 'lookup'), help='one of the four parts')
     parser.add_argument('--days', type=int, help='in the lake, at least 2; default: 365')
     parser.add_argument('--keep', type=Path, metavar='DIR', help='keeps the filled lake there for later runs')
     args = parser.parse_args()
@@ -259,6 +260,8 @@ def main() -> None:
         measure_years(args)
     if args.only in (None, 'sites'):
         measure_sites(args)
+    if args.only in (None, 'lookup'):
+        measure_lookup(args)
 
 
 if __name__ == '__main__':

@@ -37,7 +37,7 @@ OURS = {
 AVERAGE = 'SELECT site, avg(temperature_c) AS c FROM {climate} GROUP BY site'
 # Each has its goal, in times DuckDB's processor time.
 QUESTIONS = {
-    'average by site': (AVERAGE, 3),
+    'average by site': (AVERAGE, 2),
     'coldest rooms of each month': (
         'SELECT month, site, device, c FROM (SELECT month, site, device, c, row_number() OVER (PARTITION BY month ORDER BY '
         'round(c, 6), site, device) AS place FROM (SELECT {month} AS month, site, device, avg(temperature_c) AS c '
@@ -49,7 +49,7 @@ QUESTIONS = {
         'SELECT site, count(DISTINCT device) AS n FROM {climate} WHERE temperature_c < 15.1 GROUP BY 1',
         10,
     ),
-    'one that no event meets': ('SELECT count(*) AS n FROM {climate} WHERE temperature_c < 13.7', 10),
+    'one that no event meets': ('SELECT count(*) AS n FROM {climate} WHERE temperature_c < 13.7', 5),
     'a daily join': (
         'SELECT site, day, c, wh FROM (SELECT site, {day} AS day, avg(temperature_c) AS c FROM {climate} GROUP BY 1, 2) '
         'JOIN (SELECT site, {day} AS day, sum({used}) AS wh FROM {steps} GROUP BY 1, 2) USING (site, day)',

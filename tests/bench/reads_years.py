@@ -75,17 +75,21 @@ def date_of(ms: int) -> str:
 
 
 def fill_once(writer: Path, folder: Path, tables: Tables, days: int) -> int:
-    """Returns the start of the first day. It leaves a folder that it has filled before as it is."""
-    filled = folder / 'start_ms'
-    if not filled.exists():
-        assert not folder.exists(), f'{folder} was not filled to its end; remove it'
+    """Returns the start of the first day. It leaves a table that it has filled before as it is."""
+    folder.mkdir(parents=True, exist_ok=True)
+    if not (folder / 'start_ms').exists():
+        (folder / 'start_ms').write_text(str((now_ms() // DAY_MS - days - 2) * DAY_MS))
+    start = int((folder / 'start_ms').read_text())
+    missing = {topic: shape for topic, shape in tables.items() if not (folder / f'{topic}.filled').exists()}
+    assert not any((folder / 'topics' / topic).exists() for topic in missing), f'{folder} was not filled to its end; remove it'
+    if missing:
         print(f'Filling the lake with {days} days, which takes some minutes for a year', flush=True)
-        start = (now_ms() // DAY_MS - days - 2) * DAY_MS
-        writers = [subprocess.Popen([writer, folder, topic, *map(str, (*shape, start, days))]) for topic, shape in tables.items()]
-        codes = [each.wait() for each in writers]
-        assert not any(codes), 'the lake was not filled'
-        filled.write_text(str(start))
-    return int(filled.read_text())
+    writers = [subprocess.Popen([writer, folder, topic, *map(str, (*shape, start, days))]) for topic, shape in missing.items()]
+    codes = [each.wait() for each in writers]
+    assert not any(codes), 'the lake was not filled'
+    for topic in missing:
+        (folder / f'{topic}.filled').touch()
+    return start
 
 
 class Years:
