@@ -195,6 +195,10 @@ void ByteLink::end_writing() {
   if (state_->stream) state_->stream->end_writing();
 }
 
+void ByteLink::set_read_threshold(int bytes) {
+  if (state_->stream) state_->stream->set_read_threshold(bytes);
+}
+
 bool ByteLink::paused() const { return state_->paused; }
 
 void ByteLink::pause() { state_->paused = true; }

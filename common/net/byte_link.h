@@ -58,7 +58,8 @@ class ByteLink {
   // While paused nothing is read, so that TCP slows the other side down.
   void pause();
   bool paused() const;
-  void read_on();  // also offers again what was not used
+  void read_on();                      // also offers again what was not used
+  void set_read_threshold(int bytes);  // as in Stream, for the present connection
 
  private:
   struct State;

@@ -32,6 +32,8 @@ class Stream {
   virtual Moved write(std::span<const Bytes> pieces) = 0;
   // Sends TCP's delayed ACK now. A peer with Nagle's algorithm would hold its next bytes for 40 ms.
   virtual void acknowledge() {}
+  // wait_readable() waits for so many bytes, or for the stream's end; 1 at first. read() still takes what is there.
+  virtual void set_read_threshold(int /*bytes*/) {}
   // The peer reads the end of the stream behind what was written, and can still write.
   virtual void end_writing() {}
   // Why it ended, where more is known than that.

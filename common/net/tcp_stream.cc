@@ -49,6 +49,12 @@ void TcpStream::acknowledge() {
   ::setsockopt(descriptor(), IPPROTO_TCP, TCP_QUICKACK, &once_only, sizeof once_only);
 }
 
+// Since Linux 4.18, a lower value also wakes a waiter whose bytes are there already (tcp_set_rcvlowat in
+// net/ipv4/tcp.c).
+void TcpStream::set_read_threshold(int bytes) {
+  ::setsockopt(descriptor(), SOL_SOCKET, SO_RCVLOWAT, &bytes, sizeof bytes);
+}
+
 Moved TcpStream::read(MutableBytes into) {
   error_code error;
   const std::size_t bytes = socket_.read_some(asio::buffer(into.data(), into.size()), error);

@@ -20,6 +20,7 @@ class TcpStream final : public Stream {
   Moved read(MutableBytes into) override;
   Moved write(std::span<const Bytes> pieces) override;
   void acknowledge() override;
+  void set_read_threshold(int bytes) override;
   void end_writing() override { ::shutdown(descriptor(), SHUT_WR); }
   bool broken() const override { return broken_; }
   int descriptor() { return socket_.native_handle(); }

@@ -47,6 +47,7 @@ class TlsStream final : public Stream {
   Moved read(MutableBytes into) override;
   Moved write(std::span<const Bytes> pieces) override;
   void acknowledge() override { tcp_->acknowledge(); }
+  void set_read_threshold(int bytes) override { tcp_->set_read_threshold(bytes); }
   void end_writing() override { tcp_->end_writing(); }
   std::string problem() const override { return problem_; }
   bool broken() const override { return broken_; }

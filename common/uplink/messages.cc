@@ -6,6 +6,7 @@ namespace {
 template <class M>
 Buffer encode_message(const M& message) {
   Buffer out;
+  out.reserve(128);  // the answer to one batch
   wire::Encoder encoder(out, 0, false);
   M::describe(encoder, message);
   return out;

@@ -7,6 +7,8 @@
 namespace edgelog::gateway {
 namespace {
 constexpr std::size_t unconfirmed_in_a_row_max = 31;
+// Of some 150 lone events. Waiting for more would save little, and a backlog must not wait at all.
+constexpr int gathered_bytes_max = 32 << 10;
 }  // namespace
 
 MqttUplink::MqttUplink(io::Loop& loop, io::MqttOptions options) : loop_(loop), options_(std::move(options)) {}
@@ -87,6 +89,7 @@ bool MqttUplink::publish(const std::string& topic, Bytes payload, bool retain, c
 // earlier messages. An idle gateway has every answer confirmed, and so learns of refusals.
 bool MqttUplink::answer(const std::string& topic, Bytes payload) {
   if (sent_.empty()) return publish(topic, payload, false, {});
+  if (places_taken_ >= options_.in_flight_max) end_gathering();  // The PUBACKs that make room wait there too.
   if (!client_ || places_taken_ >= options_.in_flight_max) return false;
   if (unconfirmed_ == unconfirmed_in_a_row_max) return publish(topic, payload, false, {});
   if (!client_->publish_unconfirmed(topic, payload)) return false;
@@ -98,6 +101,16 @@ bool MqttUplink::answer(const std::string& topic, Bytes payload) {
 void MqttUplink::hold(bool held) {
   held_ = held;
   if (client_) client_->hold(held);
+}
+
+void MqttUplink::gather(Duration time) {
+  if (!client_ || std::exchange(gathering_, true)) return;
+  client_->set_read_threshold(gathered_bytes_max);
+  gathered_.wake_at(io::boottime_now() + time);
+}
+
+void MqttUplink::end_gathering() {
+  if (std::exchange(gathering_, false) && client_) client_->set_read_threshold(1);
 }
 
 // In a turn of its own, since a handler of the old client may be what called.

@@ -26,6 +26,7 @@ class MqttUplink final : public Uplink {
   bool publish(const std::string& topic, Bytes payload, bool retain, const UserProperties& properties) override;
   bool answer(const std::string& topic, Bytes payload) override;
   void hold(bool held) override;
+  void gather(Duration time) override;
   void reconnect() override;
 
  private:
@@ -36,12 +37,14 @@ class MqttUplink final : public Uplink {
 
   void open();
   void clear_window();
+  void end_gathering();
   void confirmed(std::uint64_t ticket, int reason);
 
   io::Loop& loop_;
   io::MqttOptions options_;
   UplinkEvents* events_ = nullptr;
-  bool held_ = false;
+  bool held_ = false, gathering_ = false;
+  io::Alarm gathered_{loop_, [this] { end_gathering(); }};
   std::set<std::string> filters_;
   std::map<std::uint64_t, Sent> sent_;  // without PUBACK so far, by ticket
   std::size_t unconfirmed_ = 0;         // answers at QoS 0 since the last message at QoS 1

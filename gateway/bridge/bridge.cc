@@ -19,6 +19,10 @@ constexpr std::int64_t spread_ms_per_agent = 3;
 constexpr std::string_view heartbeat_prefix = "edgelog/1/hb/", state_prefix = "edgelog/1/state/";
 constexpr const char* token_topic = "edgelog/1/gateways";
 constexpr Duration token_period = seconds(10);
+// Each turn costs wake-ups, requests and a sync of the log, however few batches it carries. So while this many agents
+// wait for the log, the next batches collect for a moment. Fewer agents never wait, however much they send.
+constexpr std::size_t crowd_agents_min = 32;
+constexpr Duration crowd_moment = milliseconds(10);
 
 std::optional<PartitionIndex> parse_partition(std::string_view text) {
   const auto value = text::to_number<std::int32_t>(text);
@@ -255,6 +259,7 @@ void Bridge::schedule() {
 
 void Bridge::feed(const Input& input) {
   Effects effects;
+  effects.reserve(2);  // an answer and its release
   core_.step(ports_.timer.now(), input, effects);
   for (const Effect& effect : effects) std::visit([this](const auto& e) { perform(e); }, effect);
   for (const auto& [agent, throttled] : core_.take_throttle_changes()) {
@@ -408,8 +413,10 @@ void Bridge::batch_came(const uplink::UpAddress& address, std::optional<Partitio
   arrived.in_former_log = former_ && former_->has_producer(arrived.facts.producer_id);
   if (address.topic == uplink::outcomes_topic && arrived.facts.crc_ok)
     arrived.content_error = wire::code(commands_.check_outcomes(address.agent, payload));
-  payloads_.emplace(ticket, Payload{std::make_shared<const Buffer>(std::move(payload)), ports_.timer.now()});
-  feed(arrived);
+  payloads_.emplace_hint(payloads_.end(), ticket,
+                         Payload{std::make_shared<const Buffer>(std::move(payload)), ports_.timer.now()});
+  feed(std::move(arrived));
+  if (core_.agents_in_hand() >= crowd_agents_min) ports_.uplink.gather(crowd_moment);
 }
 
 void Bridge::look_came(const uplink::UpAddress& address, const UplinkMessage& message) {
@@ -437,13 +444,12 @@ void Bridge::perform(const Produce& effect) {
 
 void Bridge::produced(Ticket ticket, const client::ProduceResult& result) {
   const auto found = payloads_.find(ticket);
-  if (found != payloads_.end())
-    stuck_.produced(found->second.to, result.error, found->second.arrived, ports_.timer.now());
+  const Instant now = ports_.timer.now();
+  if (found != payloads_.end()) stuck_.produced(found->second.to, result.error, found->second.arrived, now);
   if (result.error == wire::ErrorCode::none) {
     metrics_.produced_ok.add();
     if (found != payloads_.end())
-      metrics_.produce_nanoseconds.add(
-          static_cast<std::uint64_t>((ports_.timer.now() - found->second.arrived).value()));
+      metrics_.produce_nanoseconds.add(static_cast<std::uint64_t>((now - found->second.arrived).value()));
   } else {
     metrics_.produced_error.add();
     if (!result.message.empty()) LOG(debug, "produce: error {}: {}", wire::code(result.error), result.message);

@@ -14,10 +14,9 @@ constexpr std::size_t message_answers_max = 128;  // in one message: below any p
 constexpr std::size_t message_looks_max = 1;      // each may carry thousands of sightings
 }  // namespace
 
-uplink::Answers& Outbox::of(const std::string& agent) {
+Outbox::Messages& Outbox::of(const std::string& agent) {
   while (count_ >= answers_max && !order_.empty()) {
-    const auto oldest = waiting_.find(order_.front());
-    ASSERT(oldest != waiting_.end());
+    const auto oldest = order_.front();
     for (const auto& answers : oldest->second) {
       const std::size_t lost = answers.batches.size() + answers.looks.size();
       count_ -= lost;
@@ -26,14 +25,11 @@ uplink::Answers& Outbox::of(const std::string& agent) {
     waiting_.erase(oldest);
     order_.pop_front();
   }
-  auto& messages = waiting_[agent];
-  if (messages.empty()) {
-    order_.push_back(agent);
-    messages.emplace_back();
-  }
+  const auto [entry, is_new] = waiting_.try_emplace(agent, 1);
+  if (is_new) order_.push_back(entry);
   ++count_;
   changed();
-  return messages.back();
+  return entry->second;
 }
 
 void Outbox::changed() {
@@ -43,22 +39,22 @@ void Outbox::changed() {
 }
 
 void Outbox::add(const std::string& agent, uplink::BatchAnswer answer) {
-  uplink::Answers* message = &of(agent);
-  if (message->batches.size() >= message_answers_max) message = &waiting_[agent].emplace_back();
-  message->batches.push_back(std::move(answer));
+  Messages& messages = of(agent);
+  if (messages.back().batches.size() >= message_answers_max) messages.emplace_back();
+  messages.back().batches.push_back(std::move(answer));
 }
 
 void Outbox::add(const std::string& agent, uplink::LookAnswer answer) {
-  uplink::Answers* message = &of(agent);
-  if (message->looks.size() >= message_looks_max) message = &waiting_[agent].emplace_back();
-  message->looks.push_back(std::move(answer));
+  Messages& messages = of(agent);
+  if (messages.back().looks.size() >= message_looks_max) messages.emplace_back();
+  messages.back().looks.push_back(std::move(answer));
 }
 
 void Outbox::flush(Instant now, WallMillis wall) {
   retry_at_ = {};
   while (!order_.empty()) {
-    const auto next = waiting_.find(order_.front());
-    ASSERT(next != waiting_.end() && !next->second.empty());
+    const auto next = order_.front();
+    ASSERT(!next->second.empty());
     uplink::Answers& message = next->second.front();
     message.gateway_time = wall;
     if (!uplink_.answer(uplink::ack_topic(next->first), uplink::encode(message))) {

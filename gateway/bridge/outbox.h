@@ -4,6 +4,7 @@
 // it sends again what was not answered. Owner's thread only.
 #include <cstddef>
 #include <deque>
+#include <list>
 #include <map>
 #include <string>
 
@@ -35,14 +36,17 @@ class Outbox {
   const OutboxMetrics& metrics() const { return metrics_; }
 
  private:
-  uplink::Answers& of(const std::string& agent);
+  using Messages = std::list<uplink::Answers>;  // usually one, for which a deque would take a large block
+  using Waiting = std::map<std::string, Messages>;
+
+  Messages& of(const std::string& agent);
   void changed();
 
   Uplink& uplink_;
   OutboxMetrics metrics_;
-  std::map<std::string, std::deque<uplink::Answers>> waiting_;
-  std::deque<std::string> order_;  // agents with something waiting, by when it began
-  std::size_t count_ = 0;          // answers
+  Waiting waiting_;
+  std::deque<Waiting::iterator> order_;  // agents with something waiting, by when it began
+  std::size_t count_ = 0;                // answers
   bool holding_ = false;
   Instant retry_at_{};
 };

@@ -5,6 +5,7 @@
 #include <vector>
 
 #include "common/base/bytes.h"
+#include "common/base/time.h"
 
 namespace edgelog::gateway {
 
@@ -23,6 +24,8 @@ class Uplink {
   virtual bool answer(const std::string& topic, Bytes payload) { return publish(topic, payload, false, {}); }
   // While held, the server soon sends nothing more.
   virtual void hold(bool held) = 0;
+  // Lets the next messages collect for `time`, so that they come in one turn. They come earlier if they are many.
+  virtual void gather(Duration /*time*/) {}
   // Ends the session with all that it may have buffered and begins a new one; connected() follows.
   virtual void reconnect() = 0;
 };

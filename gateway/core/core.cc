@@ -121,8 +121,9 @@ bool Core::half_taken(std::int64_t bytes) const {
 
 bool Core::has_room(const std::string& agent, std::int64_t bytes) const {
   if (in_hand_.size() >= config_.in_hand_max || in_hand_bytes_ + bytes > config_.in_hand_bytes_max) return false;
+  if (!half_taken(bytes)) return true;
   const auto own = shares_.find(agent);
-  if (own == shares_.end() || !half_taken(bytes)) return true;
+  if (own == shares_.end()) return true;
   return own->second.batches < config_.in_hand_max / static_cast<std::size_t>(config_.agent_share) &&
          own->second.bytes + bytes <=
              std::max(config_.batch_bytes_max, config_.in_hand_bytes_max / config_.agent_share);
@@ -137,28 +138,35 @@ std::optional<Instant> Core::turn_of(Instant now, const BatchArrived& in, bool a
 void Core::take(Instant now, const BatchArrived& in, Effects& out) {
   const StreamKey key{in.agent, in.topic};
   Held held{in.ticket, name_of(in.topic, in.facts), *in.partition, in.facts.crc, in.facts.bytes, now};
-  const auto found = streams_.find(key);
-  if (found != streams_.end()) {
+  const auto found = streams_.lower_bound(key);
+  const bool alone = found == streams_.end() || found->first != key;
+  if (!alone) {
     for (const Held& other : found->second.held)
       if (other.name == held.name && other.crc == held.crc && other.partition == held.partition)
         return release(in.ticket, Release::copy, out);
     if (found->second.held.size() >= config_.stream_in_hand_max) return release(in.ticket, Release::full, out);
   }
   if (!has_room(in.agent, held.bytes)) return release(in.ticket, Release::full, out);
-  const auto turn = turn_of(now, in, found == streams_.end());
+  const auto turn = turn_of(now, in, alone);
   if (!turn) return refuse(in, code(ErrorCode::throttling_quota_exceeded), out);
   held.turn = *turn;
   if (*turn > now) turns_.insert({*turn, key});
-  const auto entry = found != streams_.end() ? found : streams_.emplace(key, Stream{}).first;
-  // Not the bits that choose the shard: those are few at one gateway.
-  entry->second.lane = (uplink::murmur2(in.agent) / uplink::shard_count) % config_.lanes;
-  in_hand_.emplace(in.ticket, InHand{key, now});
+  const auto entry = alone ? add_stream(found, key) : found;
+  in_hand_.emplace_hint(in_hand_.end(), in.ticket, InHand{entry, now});
   in_hand_bytes_ += held.bytes;
-  Share& share = shares_[in.agent];
+  Share& share = entry->second.share->second;
   ++share.batches;
   share.bytes += held.bytes;
   entry->second.held.push_back(std::move(held));
   pump(now, entry, out);
+}
+
+Core::StreamEntry Core::add_stream(StreamEntry before, const StreamKey& key) {
+  const auto entry = streams_.emplace_hint(before, key, Stream{});
+  entry->second.share = shares_.try_emplace(key.first).first;
+  // Not the bits that choose the shard: those are few at one gateway.
+  entry->second.lane = (uplink::murmur2(key.first) / uplink::shard_count) % config_.lanes;
+  return entry;
 }
 
 // Sends what may be sent. What is in flight is a prefix of what is held, but while draining.
@@ -181,8 +189,7 @@ void Core::pump(Instant now, StreamEntry entry, Effects& out) {
 void Core::on(Instant now, const Produced& in, Effects& out) {
   const auto known = in_hand_.find(in.ticket);
   if (known == in_hand_.end()) return metrics_.late_results.add();
-  const auto entry = streams_.find(known->second.stream);
-  ASSERT(entry != streams_.end());  // G2
+  const auto entry = known->second.stream;
   Stream& stream = entry->second;
   const auto held =
       std::find_if(stream.held.begin(), stream.held.end(), [&](const Held& h) { return h.ticket == in.ticket; });
@@ -246,8 +253,8 @@ bool Core::finish(StreamEntry entry, std::size_t at, Release reason, Effects& ou
   if (held->in_flight) --stream.in_flight;
   in_hand_bytes_ -= held->bytes;
   ASSERT(in_hand_bytes_ >= 0);  // G3
-  const auto share = shares_.find(entry->first.first);
-  ASSERT(share != shares_.end() && share->second.bytes >= held->bytes);  // G3
+  const auto share = stream.share;
+  ASSERT(share->second.bytes >= held->bytes);  // G3
   share->second.bytes -= held->bytes;
   if (--share->second.batches == 0) shares_.erase(share);
   ASSERT(in_hand_.erase(held->ticket) == 1);  // G2
@@ -275,8 +282,7 @@ void Core::release(Ticket ticket, Release reason, Effects& out) {
 void Core::expire(Instant now, Effects& out) {
   while (!in_hand_.empty() && (now - in_hand_.begin()->second.since) >= config_.hold_max) {
     const Ticket ticket = in_hand_.begin()->first;
-    const auto entry = streams_.find(in_hand_.begin()->second.stream);
-    ASSERT(entry != streams_.end());  // G2
+    const auto entry = in_hand_.begin()->second.stream;
     auto& all = entry->second.held;
     const auto held = std::find_if(all.begin(), all.end(), [&](const Held& h) { return h.ticket == ticket; });
     ASSERT(held != all.end());  // G2

@@ -13,7 +13,6 @@
 #include <array>
 #include <cstddef>
 #include <cstdint>
-#include <deque>
 #include <map>
 #include <set>
 #include <string>
@@ -68,6 +67,7 @@ class Core {
   void step(Instant now, const Input& input, Effects& effects);
   // When to call step() with a Tick at the latest.
   Instant deadline() const;
+  std::size_t agents_in_hand() const { return shares_.size(); }
   const CoreMetrics& metrics() const { return metrics_; }
   const LookMetrics& look_metrics() const { return looks_.metrics(); }
   const FairShareMetrics& share_metrics() const { return fair_shares_.metrics(); }
@@ -87,21 +87,23 @@ class Core {
     bool in_flight = false;
     Instant turn{};  // by its site's rate; it is not sent before
   };
+  struct Share {
+    std::size_t batches = 0;
+    std::int64_t bytes = 0;
+  };
   struct Stream {
-    std::deque<Held> held;  // in order of arrival; the order in which they are sent
+    std::map<std::string, Share>::iterator share;  // of its agent, which lasts as long as any of its streams
+    std::vector<Held> held;                        // in order of arrival; the order in which they are sent
     std::size_t in_flight = 0;
     Instant retry_at{};          // nothing is sent before
     std::uint32_t failures = 0;  // in a row; above 0 one is sent at a time
     bool draining = false;       // one has failed: the others in flight are awaited first
     std::uint32_t lane = 0;
   };
+  using StreamEntry = std::map<StreamKey, Stream>::iterator;
   struct InHand {
-    StreamKey stream;
+    StreamEntry stream;  // G2
     Instant since;
-  };
-  struct Share {
-    std::size_t batches = 0;
-    std::int64_t bytes = 0;
   };
 
   void on(Instant now, const BatchArrived& in, Effects& out);
@@ -114,7 +116,6 @@ class Core {
   void on(Instant now, const SessionStarted& in, Effects& out);
   void on(Instant now, const Tick& in, Effects& out);
 
-  using StreamEntry = std::map<StreamKey, Stream>::iterator;
   std::int16_t refusal(const BatchArrived& in) const;
   // What is wrong with the place that a batch or a look names; 0: it is listed.
   std::int16_t place_refusal(const std::string& topic, std::int32_t partition) const;
@@ -124,6 +125,7 @@ class Core {
   void refuse(const BatchArrived& in, std::int16_t error, Effects& out);
   std::optional<Instant> turn_of(Instant now, const BatchArrived& in, bool alone);
   void take(Instant now, const BatchArrived& in, Effects& out);
+  StreamEntry add_stream(StreamEntry before, const StreamKey& key);
   void pump(Instant now, StreamEntry entry, Effects& out);
   void failed(Instant now, StreamEntry entry, Held& held, std::int16_t error, Effects& out);
   void give_up(StreamEntry entry, std::int16_t error, Effects& out);

@@ -8,7 +8,7 @@
 namespace edgelog::io {
 
 struct LoopMqttClient::State : std::enable_shared_from_this<LoopMqttClient::State> {
-  static constexpr std::size_t messages_per_turn = 64;  // then other work gets the loop
+  static constexpr std::size_t messages_per_turn = 256;  // then other work gets the loop
 
   State(Loop& owner, const MqttOptions& options, MqttHandlers given)
       : loop(owner),
@@ -112,6 +112,8 @@ void LoopMqttClient::unsubscribe(const std::string& filter) { state_->session.un
 bool LoopMqttClient::connected() const { return state_->session.ready(); }
 std::size_t LoopMqttClient::places() const { return state_->session.places(); }
 bool LoopMqttClient::server_failed() const { return state_->link.server_failed(); }
+
+void LoopMqttClient::set_read_threshold(int bytes) { state_->link.set_read_threshold(bytes); }
 
 void LoopMqttClient::hold(bool held) {
   state_->held = held;

@@ -29,6 +29,8 @@ class LoopMqttClient {
   std::size_t places() const;
   // While held, what comes is not acknowledged, so the server soon sends nothing more.
   void hold(bool held);
+  // Reads nothing, not even a PUBACK, until so many bytes wait or the connection ends. Each connection begins with 1.
+  void set_read_threshold(int bytes);
   // Refused (Code::full) without a place, (Code::closed) without a connection: the caller keeps its data.
   Result<std::uint64_t> publish(const std::string& topic, Bytes payload, bool retain = false,
                                 const UserProperties& properties = {});

@@ -33,6 +33,7 @@ class SessionLink {
   void leave();
   // Asks the server to end this connection, reads what it still sends, and then connects as after any other end.
   void connect_again();
+  void set_read_threshold(int bytes) { link_.set_read_threshold(bytes); }
   bool leaving() const { return leaving_; }
   mqtt::Session& session() { return session_; }
   bool server_failed() const { return retry_.server_failed(); }
