@@ -100,5 +100,63 @@ TEST(MqttUplinkTest, ABusyGatewayAsksForFewPubacksAndKeepsItsWindow) {
   EXPECT_LT(owner.pubacks, 40);
 }
 
+// Begins to gather when it is connected, and sends some answers.
+class GatheringTest : public ::testing::Test, public UplinkEvents {
+ protected:
+  static constexpr std::size_t window = 8;
+
+  void start(Duration time, std::size_t answers) {
+    time_ = time;
+    answers_ = answers;
+    uplink_.start(*this);
+    run(seconds(60));
+  }
+  bool hears_puback_within(Duration time) {
+    run(time);
+    return heard_;
+  }
+
+ private:
+  void run(Duration time) {
+    woken_ = false;
+    guard_.wake_at(io::boottime_now() + time);
+    while (!woken_) loop_.run_one();
+  }
+  void connected() override {
+    uplink_.gather(time_);
+    for (std::size_t i = 0; i < answers_; ++i) uplink_.answer("edgelog/1/ack/a", as_bytes("answer"));
+    woken_ = true;
+  }
+  void disconnected(const std::string&) override {}
+  void message(UplinkMessage) override {}
+  void room() override {}
+  void acknowledged(const std::string&, int) override { heard_ = woken_ = true; }
+  void filters_refused(const std::string&, const std::vector<std::string>&) override {}
+
+  const testing::BareMqtt server_;
+  io::Loop loop_;
+  io::Alarm guard_{loop_, [this] { woken_ = true; }};
+  MqttUplink uplink_{
+      loop_, {.port = server_.port(), .client_id = "gateway", .keep_alive = seconds(600), .in_flight_max = window}};
+  Duration time_{};
+  std::size_t answers_ = 0;
+  bool woken_ = false, heard_ = false;
+};
+
+TEST_F(GatheringTest, AFewBytesAreNotReadMeanwhile) {
+  start(seconds(3600), window);
+  EXPECT_FALSE(hears_puback_within(milliseconds(100)));
+}
+
+TEST_F(GatheringTest, WhatCameMeanwhileIsReadAtItsEnd) {
+  start(milliseconds(100), 1);
+  EXPECT_TRUE(hears_puback_within(seconds(60)));
+}
+
+TEST_F(GatheringTest, AFullSendWindowEndsIt) {
+  start(seconds(3600), window + 1);
+  EXPECT_TRUE(hears_puback_within(seconds(60)));
+}
+
 }  // namespace
 }  // namespace edgelog::gateway

@@ -14,13 +14,14 @@ struct TakesAll final : Uplink {
   void subscribe(const std::string&) override {}
   void unsubscribe(const std::string&) override {}
   void hold(bool) override {}
+  void gather(Duration) override { gathers = true; }
   void reconnect() override {}
   bool publish(const std::string& topic, Bytes payload, bool retain, const UserProperties&) override {
     published.push_back(topic);
     if (retain) retained.emplace_back(topic, payload.size());
     return up;
   }
-  bool up = false;
+  bool up = false, gathers = false;
   std::vector<std::string> published;
   std::vector<std::pair<std::string, std::size_t>> retained;  // topic and size
 };
@@ -63,6 +64,17 @@ class BridgeTest : public ::testing::Test {
     bridge.acknowledged("edgelog/1/gateways", 0);
     run();
     ASSERT_EQ(states["group"], "not joined yet");
+  }
+  // The log does not answer it, so it stays in hand.
+  void send_batch(const std::string& agent, std::uint32_t producer = 1) {
+    record::BatchBuilder builder;
+    builder.append(1, std::nullopt, as_bytes("event"), {});
+    record::BatchBuilder::Finish how;
+    how.producer_id = uplink::make_producer_id(agent, producer);
+    how.producer_epoch = uplink::event_epoch;
+    how.base_sequence = Sequence{0};
+    record::Compressor compressor;
+    bridge.message({uplink::up_topic(agent, uplink::gaps_topic), builder.finish(how, compressor), "0"});
   }
 
   FakeLog log;
@@ -150,6 +162,16 @@ TEST_F(BridgeTest, AHeartbeatHasItsTopicsCreated) {
   run(seconds(1));
   EXPECT_NE(std::find(created.begin(), created.end(), "doors"), created.end());
   EXPECT_EQ(std::find(created.begin(), created.end(), "idle"), created.end());
+}
+
+TEST_F(BridgeTest, OnlyACrowdOfAgentsMakesBatchesWaitForEachOther) {
+  join();
+  for (int agent = 1; agent < 32; ++agent)
+    for (std::uint32_t producer = 1; producer <= 5; ++producer) send_batch(fmt::format("site-{}", agent), producer);
+  ASSERT_EQ(bridge.core_metrics().in_hand.value(), 31 * 5);
+  EXPECT_FALSE(uplink.gathers);
+  send_batch("site-32");
+  EXPECT_TRUE(uplink.gathers);
 }
 
 TEST_F(BridgeTest, AConnectionHasTheLogPolledAtOnce) {
