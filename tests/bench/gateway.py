@@ -20,6 +20,7 @@ import signal
 import subprocess
 import sys
 import time
+from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
 from procs import Process, Trouble, ready, say, wait_until
@@ -127,13 +128,18 @@ def back(bench):
 
 
 def enrol_sites(bench, server: EnrolledServer, count: int, folder: Path) -> None:
-    began, step = time.monotonic(), 1000
+    began, step = time.monotonic(), 500
     folder.mkdir()
-    for first in range(0, count, step):
+
+    def enrol(first: int) -> None:
         names = [f'site-{i:05}' for i in range(first, min(first + step, count))]
         codes = server.run('invite', '--code-only', *names)
         subprocess.run([bench.bin / 'edgelog-sites', 'enrol', folder], input=codes, text=True, check=True)
-        say(f'  {first + len(names)} sites are enrolled')
+        say(f'  sites {first + 1} to {first + len(names)} are enrolled')
+
+    enrol(0)  # alone, since it also writes ca.pem
+    with ThreadPoolExecutor(3) as pool:
+        list(pool.map(enrol, range(step, count, step)))
     bench.note(
         f'tls {count} enrolment', sites_per_s=round(count / (time.monotonic() - began)), service_mb=peak_mb(server.service.pid)
     )
