@@ -8,7 +8,7 @@
 namespace edgelog::io {
 
 struct LoopMqttClient::State : std::enable_shared_from_this<LoopMqttClient::State> {
-  static constexpr std::size_t messages_per_turn = 256;  // then other work gets the loop
+  static constexpr std::size_t messages_per_turn = 128;  // then other work gets the loop
 
   State(Loop& owner, const MqttOptions& options, MqttHandlers given)
       : loop(owner),
