@@ -35,8 +35,15 @@ using text::is_digit;
 bool is_letter(char c) { return (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z'); }
 bool all_digits(std::string_view text) { return std::all_of(text.begin(), text.end(), is_digit); }
 
+// As find_first_of(), which would call memchr() for each character.
+std::size_t find_either(std::string_view text, char one, char other) {
+  const auto* const found = std::ranges::find_if(text, [=](char c) { return c == one || c == other; });
+  return found == text.end() ? std::string_view::npos : static_cast<std::size_t>(found - text.begin());
+}
+
 // Signs and digits of other scripts and typography as ASCII; empty: something else is there.
 std::string to_ascii(std::string_view cell) {
+  if (std::ranges::none_of(cell, [](char c) { return (c & '\x80') != 0; })) return std::string(cell);
   std::string out;
   while (!cell.empty()) {
     const auto* wide = std::find_if(wide_signs.begin(), wide_signs.end(),
@@ -73,7 +80,7 @@ bool take_sign(std::string_view& text, bool& negative) {
 }
 
 bool take_exponent(std::string_view& text, std::string& exponent) {
-  const std::size_t at = text.find_first_of("eE");
+  const std::size_t at = find_either(text, 'e', 'E');
   if (at == std::string_view::npos) return true;
   std::string_view power = text.substr(at + 1);
   text = text.substr(0, at);
@@ -106,8 +113,8 @@ bool is_grouped(std::string_view whole, char separator) {
 
 // Takes thousands separators that cannot be decimal signs out of the digits before the first point or comma.
 bool take_spaces(std::string_view text, std::string& digits) {
-  const std::size_t whole = std::min(text.find_first_of(".,"), text.size());
-  const std::size_t separator = text.find_first_of(" '");
+  const std::size_t whole = std::min(find_either(text, '.', ','), text.size());
+  const std::size_t separator = find_either(text, ' ', '\'');
   if (separator != std::string_view::npos && (separator > whole || !is_grouped(text.substr(0, whole), text[separator])))
     return false;
   digits = text;
@@ -122,7 +129,7 @@ Decimal other_than(char c) { return c == '.' ? Decimal::comma : Decimal::point; 
 
 void classify_separators(Number& number, bool grouped) {
   const std::string_view text = number.digits;
-  const std::size_t first = text.find_first_of(".,"), last = text.find_last_of(".,");
+  const std::size_t first = find_either(text, '.', ','), last = text.find_last_of(".,");
   if (first == std::string_view::npos) {
     number.is = Number::Is::whole;
     return;
@@ -144,6 +151,7 @@ void classify_separators(Number& number, bool grouped) {
 
 Number parse(std::string_view cell) {
   Number number;
+  if (cell.empty() || is_letter(cell[0])) return number;
   const std::string ascii = to_ascii(cell);
   std::string_view text = ascii;
   if (!take_sign(text, number.negative) || !take_exponent(text, number.exponent)) return number;
@@ -167,7 +175,6 @@ std::string to_json(const Number& number, Decimal decimal) {
 
 Reading NumberColumn::read(std::string_view cell, std::string& json) {
   if (cell.empty()) return Reading::blank;
-  if (is_letter(cell[0])) return is_missing(cell) ? Reading::blank : Reading::other;
   const bool as_it_stands = text::is_json_number(cell);
   if (as_it_stands && (decimal_ == Decimal::point || cell.find('.') == std::string_view::npos)) {
     json = cell;
@@ -185,7 +192,7 @@ Reading NumberColumn::read(std::string_view cell, std::string& json) {
 }
 
 Decimal decimal_sign(std::string_view cell) {
-  return cell.find_first_of(".,") == std::string_view::npos ? Decimal::unknown : parse(cell).sign;
+  return find_either(cell, '.', ',') == std::string_view::npos ? Decimal::unknown : parse(cell).sign;
 }
 
 }  // namespace edgelog::csv

@@ -18,7 +18,11 @@ std::string_view take_any_of(std::string_view& rest, std::string_view letters) {
   return taken;
 }
 
-std::string_view take_time_digits(std::string_view& rest) { return take_any_of(rest, "0123456789"); }
+std::string_view take_time_digits(std::string_view& rest) {
+  const std::string_view digits(rest.begin(), std::ranges::find_if_not(rest, text::is_digit));
+  rest.remove_prefix(digits.size());
+  return digits;
+}
 
 bool take_two_digits(std::string_view& rest, std::int64_t& value) {
   if (rest.size() < 2 || !text::is_digit(rest[0]) || !text::is_digit(rest[1])) return false;
