@@ -36,12 +36,7 @@ TopicFields fields_for_site(const FieldUses& uses, const std::string& site) {
 }
 
 fleet::Bundle with_fields(fleet::Bundle bundle, const TopicFields& fields) {
-  constexpr std::size_t envelope_bytes = 512, bytes_around_field = 6;
-  std::size_t bytes = fleet::encode(fleet::Order{"", 0, "", {}, bundle}).size() + envelope_bytes;
-  for (const auto& [topic, field] : fields) {
-    bytes += topic.size() + field.size() + bytes_around_field;
-    if (bytes <= fleet::order_bytes_max) bundle.needed_fields.emplace_back(topic, field);
-  }
+  bundle.needed_fields.assign(fields.begin(), fields.end());
   return bundle;
 }
 

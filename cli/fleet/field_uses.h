@@ -15,7 +15,7 @@ struct FieldUses {
 
 // Of the stored rules, and of the queries that workers have announced. The cluster knows all topics.
 Result<FieldUses> read_field_uses(Cluster& cluster);
-// Gives each site's bundle the fields that concern it, as many as its order has room for.
+// Gives each site's bundle the fields that concern it.
 std::vector<PlannedSite> with_needed_fields(std::vector<PlannedSite> sites, const FieldUses& uses, const SiteLog& log);
 
 }  // namespace edgelog::ops::cli

@@ -6,14 +6,13 @@
 #include <filesystem>
 #include <map>
 
+#include "cli/fleet/order_size.h"
 #include "common/text/lines.h"
 #include "edge-agent/mapping/topic_filters.h"
 #include "edge-agent/mappings/bundle_mapping.h"
 
 namespace edgelog::ops::cli {
 namespace {
-
-constexpr std::size_t order_envelope_bytes = 512;  // agent, serial and author
 
 // In UTF-8 with plain line ends, so that saving a file on another system changes no site.
 Result<std::string> read_text_file(const std::string& path) {
@@ -23,7 +22,7 @@ Result<std::string> read_text_file(const std::string& path) {
 }
 
 Status check_size(const fleet::Bundle& bundle, const std::string& place) {
-  const std::size_t bytes = fleet::encode(fleet::Order{"", 0, "", {}, bundle}).size() + order_envelope_bytes;
+  const std::size_t bytes = order_bytes(bundle);
   if (bytes <= fleet::order_bytes_max) return Ok{};
   return Error{Code::invalid,
                fmt::format("{}: expected at most 64 KiB with its mappings, got {} KiB", place, bytes / 1024 + 1)};

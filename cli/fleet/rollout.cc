@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <set>
 
+#include "cli/fleet/order_size.h"
 #include "cli/fleet/wave_runner.h"
 #include "common/text/strings.h"
 #include "ops/adapters/terminal.h"
@@ -40,12 +41,28 @@ class Rollout {
   Status prepare(const std::vector<PlannedSite>& given) {
     const auto uses = options_.uses ? Result<FieldUses>(*options_.uses) : read_field_uses(sender_.cluster);
     TRY(uses);
-    sites_ = with_needed_fields(given, *uses, log_);
+    sites_ = sender_.allow_loss ? given : with_needed_fields(given, *uses, log_);
+    TRY(check_room());
     if (!options_.dry_run) TRY(change_labels(sites_));
     return options_.explain_labels ? options_.explain_labels(log_.snapshot()) : Ok{};
   }
 
   bool is_chosen(const PlannedSite& site) const { return std::ranges::includes(site.row.labels, options_.only); }
+
+  // A site checks only the fields that its order names.
+  Status check_room() const {
+    for (const PlannedSite& site : sites_) {
+      if (!site.bundle || !is_chosen(site) || !obstacle(site).empty() || sender_.is_current(site)) continue;
+      if (const std::size_t bytes = order_bytes(*site.bundle); bytes > fleet::order_bytes_max)
+        return Error{
+            Code::invalid,
+            fmt::format("{}: the bundle leaves no room for the {} that rules and queries use: expected at most "
+                        "64 KiB with them, got {} KiB. Nothing was sent; shorten its mappings, or pass "
+                        "--allow-loss to go without the check that it keeps those fields",
+                        site.row.place, plural(std::ssize(site.bundle->needed_fields), "field"), bytes / 1024 + 1)};
+    }
+    return Ok{};
+  }
 
   // "North" beside "north" is a slip, and that site must not be left out in silence.
   Status check_choice(const std::vector<PlannedSite>& sites) const {

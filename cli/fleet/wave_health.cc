@@ -26,6 +26,7 @@ SiteSigns signs_of(const KnownSite& site, const Agent* agent) {
   }
   signs.has_lasted = report.seen_ms - lasting_run_ms >= site.record->received_ms;  // Each start brings a report.
   signs.heartbeat_ms = report.seen_ms;
+  signs.report_ms = site.record->received_ms;
   return signs;
 }
 
@@ -43,6 +44,11 @@ void HealthHistory::note(Instant now, const SiteSigns& signs) {
   if (!signs.heard) return;
   run_seen_at_ = std::min(run_seen_at_, now);
   if (!heartbeat_at_end_ms_ && now - run_seen_at_ >= trial_) heartbeat_at_end_ms_ = signs.heartbeat_ms;
+  // An older heartbeat lacks the last dead letters of what the site ran before.
+  if (at_last_event_ && at_last_event_->heartbeat_ms < at_last_event_->report_ms) {
+    at_last_event_->heartbeat_ms = signs.heartbeat_ms;
+    at_last_event_->dead_letters = signs.dead_letters;
+  }
   if (at_last_event_ && at_last_event_->events == signs.events) return;
   stores_ = stores_ || (at_last_event_ && at_last_event_->events < signs.events);
   at_last_event_ = signs;

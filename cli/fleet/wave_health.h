@@ -17,6 +17,7 @@ struct SiteSigns {
   std::optional<SiteOutcome> left = {};       // It no longer runs what was rolled out.
   bool has_lasted = false;                    // It was last heard after an hour without a restart.
   std::int64_t heartbeat_ms = 0;
+  std::int64_t report_ms = 0;  // when it last told what it runs
 };
 // All but `left`. `agent` may be null.
 SiteSigns signs_of(const KnownSite& site, const Agent* agent);

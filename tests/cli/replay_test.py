@@ -4,7 +4,6 @@ import json
 import sqlite3
 import subprocess
 import threading
-import time
 import urllib.request
 from collections import Counter
 from contextlib import closing
@@ -64,9 +63,6 @@ class Replays(ManagedWorld):
     def listed_letters(self) -> int:
         return sum(json.loads(row)['events'] for row in self.succeed('losses', '--show', 'dead_letters', '--json').splitlines())
 
-    def oldest_heartbeat_ms(self) -> int:
-        return min(json.loads(self.succeed('agent', 'describe', site.name, '--json'))['seen_ms'] for site in self.sites)
-
     def start_worker(self, program: str, *flags: object) -> Process:
         admin = f'127.0.0.1:{self.next_port()}'
         worker = self.start(program, self.bin / program, '--brokers', self.log.brokers, '--admin', admin, *flags)
@@ -95,7 +91,6 @@ class Mappings(Replays):
         self.begin(names=('a1', 'a2'))
         twin = {'evt': 20, 'card': 'C1', 'at': MORNING_MS, 'password': 'hunter2'}
         self.refuse([twin, twin, {'evt': 20, 'card': 'C2', 'what': 'forced'}])
-        refused_ms = time.time() * 1000
         console = f'127.0.0.1:{self.next_port()}'
         self.start('console', self.bin / 'edgelog', 'console', '--brokers', self.log.brokers, '--listen', console)
         self.until(lambda: '`edgelog replay`' in fetch(f'http://{console}/api/v1/losses/a1'), 'the console lists the letters')
@@ -116,8 +111,6 @@ class Mappings(Replays):
         self.assertIn('"a2"', fetch(f'http://{console}/api/v1/losses'))
         self.assertEqual(self.listed_letters(), 3)
 
-        # The rollout would blame its mapping for dead letters that a heartbeat reports only later.
-        self.until(lambda: self.oldest_heartbeat_ms() > refused_ms, 'the sites have reported their letters')
         self.write_fleet(self.sites, OWN, own=FIXED)
         self.apply(0, '--allow-idle')
         self.assertEqual(self.replay()['replayed'], 3)

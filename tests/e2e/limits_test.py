@@ -276,7 +276,7 @@ class Limits(harness.TestCase):
 
 class Rollouts(replay_test.Replays):
     @exceeds('fields that a rollout protects')
-    def test_the_fields_that_fit_into_an_order_are_protected(self):
+    def test_a_rollout_is_refused_if_its_order_has_no_room_for_the_fields(self):
         good = mapping('gate/{device}', event='others = "extra"\nvalue.a = { field = "temp" }\n')
         self.begin(good)
         names = ['a', *(f'field_{n:06}' for n in range(20_000))]
@@ -286,7 +286,6 @@ class Rollouts(replay_test.Replays):
         producer.produce('edgelog.workers', worker, 'streams/elsewhere')
         self.assertEqual(producer.flush(120), 0)
         self.write_fleet(self.sites, replay_test.OWN, own=good.replace('"temp"', '"tmep"'))
-        rollout = self.begin_apply(trial='1h')
-        self.until(lambda: self.sites[0].last_order().get('state') == 'trial', 'the site has taken the order')
-        self.publish(self.sender, 'gate/hall', {'temp': 35})
-        self.assertIn('lose the field a, which a query of doors uses', self.end_apply(rollout, 1))
+        self.assertRegex(self.apply(2), 'no room for the 20,001 fields .*--allow-loss')
+        self.assertNotIn('order/a1', dict(self.records('edgelog.sites')))
+        self.apply(0, '--allow-loss', '--allow-idle')

@@ -109,6 +109,18 @@ TEST_F(WaveRun, AHeartbeatThatOvertakesTheReportOfARestartProvesNothing) {
   EXPECT_THAT(sizes, ElementsAre(1));
 }
 
+TEST(HealthHistory, CountsDeadLettersFromTheFirstHeartbeatAfterTheSitesReport) {
+  HealthHistory history(seconds(5), false);
+  const auto state_at = [&history](std::int64_t second, std::int64_t dead_letters, std::int64_t report_ms) {
+    const SiteSigns signs{
+        .heard = true, .dead_letters = dead_letters, .heartbeat_ms = second * 1000, .report_ms = report_ms};
+    return history.observe(Instant{} + seconds(second), signs).state;
+  };
+  EXPECT_EQ(state_at(10, 0, 10'500), SiteHealth::State::healthy);
+  EXPECT_EQ(state_at(20, 9, 20'500), SiteHealth::State::healthy) << "these may be of the former mapping";
+  EXPECT_EQ(state_at(30, 12, 30'500), SiteHealth::State::doubtful) << "further reports excuse nothing";
+}
+
 TEST_F(WaveRun, ASkippedFailureStopsNothingAndProvesNothing) {
   spoil = [](const std::string& agent, SiteSigns& signs) { signs.heard = agent != "dead"; };
   runner = {};
