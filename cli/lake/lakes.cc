@@ -87,7 +87,8 @@ std::set<std::string> Lakes::tables() const {
 std::string Lakes::obstacle_of(const Awaited& awaited) const {
   const auto described = topic_.lakes().find(awaited.lake);
   if (described == topic_.lakes().end())
-    return "its worker is stopped, cannot reach its store, or has an earlier release, which ignores this request";
+    return "its worker is stopped, cannot reach its store, has a login without the role lake, or has an earlier "
+           "release, which ignores this request";
   const auto problem = described->second.problems.find(awaited.table);
   return problem == described->second.problems.end() ? "" : problem->second;
 }

@@ -6,6 +6,7 @@
 #include <filesystem>
 
 #include "common/base/log.h"
+#include "common/rdkafka/denial.h"
 #include "lake/tables/records.h"
 
 namespace edgelog::lake {
@@ -21,6 +22,13 @@ std::vector<std::string> tables_set_aside(const std::filesystem::path& lake_fold
       tables.push_back(table);
   }
   return tables;
+}
+
+std::string lacking_right() {
+  return fmt::format(
+      "a lake must read and write the topic {}, which has the requests to erase; give "
+      "this user the right with `edgelog user add USER --role lake`",
+      erasures_topic);
 }
 
 }  // namespace
@@ -50,10 +58,7 @@ Result<bool> Inbox::catch_up() {
     forget();
     return false;
   }
-  if (!ends && ends.error().code == Code::denied)
-    return Error{Code::io, fmt::format("a lake must read and write the topic {}, which has the requests to erase; give "
-                                       "this user the right with `edgelog user add USER --role lake`",
-                                       erasures_topic)};
+  if (!ends && ends.error().code == Code::denied) return Error{Code::io, lacking_right()};
   if (!ends) return ends.error();
   SideReader::Spans spans;
   for (const auto& [partition, range] : *ends) {
@@ -105,8 +110,16 @@ Status Inbox::send(const std::string& key, const std::string& value) {
     writer_ = std::move(*writer);
   }
   writer_->look_up(erasures_topic);
-  TRY(writer_->send(erasures_topic, key, value, {}, nullptr));
-  return writer_->flush();
+  Status sent = writer_->send(erasures_topic, key, value, {}, nullptr);
+  if (sent) sent = writer_->flush();
+  if (sent) {
+    denial_.clear();
+    return sent;
+  }
+  writer_.reset();
+  if (!rdkafka::is_topic_denial(sent.error().what)) return sent;
+  denial_ = lacking_right();
+  return Error{Code::io, denial_};
 }
 
 Status Inbox::reply(const std::string& id, Reply reply) {
@@ -120,7 +133,8 @@ Status Inbox::reply(const std::string& id, Reply reply) {
   return Ok{};
 }
 
-// The description goes last, so that whoever has read it has also read the requests.
+// The description goes last, so that whoever has read it has also read the requests. It is written at least once,
+// since only that shows whether this login could reply.
 Status Inbox::fill_log(const Description& description) {
   if (next_.empty()) return Ok{};
   for (const auto& [id, request] : requests_) {
@@ -131,7 +145,7 @@ Status Inbox::fill_log(const Description& description) {
     in_log_.insert(id);
   }
   const std::string json = encode(description);
-  if (json != description_) TRY(send(std::string(description_prefix) + lake_, json));
+  if (json != description_ || !writer_) TRY(send(std::string(description_prefix) + lake_, json));
   description_ = json;
   return Ok{};
 }

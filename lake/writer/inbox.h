@@ -32,6 +32,8 @@ class Inbox {
   Status reply(const std::string& id, Reply reply);
   // Writes the description and the requests that the log lacks, if their topic exists.
   Status fill_log(const Description& description);
+  // Why this login cannot reply, with the remedy. It is empty unless the log has denied a write.
+  const std::string& denial() const { return denial_; }
 
  private:
   void take(const rdkafka::Record& record);
@@ -48,7 +50,8 @@ class Inbox {
   std::set<std::string> in_log_, in_store_;       // Their ids.
   std::set<std::string> replies_;                 // Their keys.
   std::string description_;                       // As the log has it.
-  std::unique_ptr<rdkafka::KafkaWriter> writer_;  // It is opened for the first record.
+  std::unique_ptr<rdkafka::KafkaWriter> writer_;  // It is open while its writes succeed.
+  std::string denial_;
 };
 
 }  // namespace edgelog::lake

@@ -312,7 +312,7 @@ std::string Lake::problem() const {
   std::string first = problem_.empty() ? around_.disk_guard.shortage() : problem_;
   for (const auto& [topic, copy] : copies_)
     if (first.empty()) first = copy.problem();
-  return first;
+  return first.empty() ? inbox_.denial() : first;
 }
 
 // The reader leaves closed tables out, so its lag would say that nothing waits.
