@@ -8,6 +8,7 @@
 #include "cli/erase/sinks.h"
 #include "cli/import/undo.h"
 #include "common/text/strings.h"
+#include "lake/requests/followed_field.h"
 #include "ops/model/losses.h"
 
 namespace edgelog::ops::cli {
@@ -32,7 +33,8 @@ Status EraseCommand::check_fields(const Lakes& lakes, const std::string& topic, 
   if (fields.empty() || in_log.named > 0 || call_.has("anywhere") || is_dead_letter_topic(topic)) return Ok{};
   for (const auto& [id, earlier] : lakes.topic().requests())  // It may have taken the only events with the field.
     for (const lake::Condition& condition : earlier.conditions)
-      if (earlier.topic == topic) fields.insert(text::lower_case(condition.field));
+      if (earlier.topic == topic)
+        std::ranges::move(lake::names_in_field(condition.field), std::inserter(fields, fields.end()));
   fields.insert({"key", "kafka_headers"});
   for (const Where& where : conditions_)
     if (const std::string path = text::lower_case(where.field);
@@ -41,6 +43,17 @@ Status EraseCommand::check_fields(const Lakes& lakes, const std::string& topic, 
                    fmt::format("no event of {0} has the field {1}, so nothing was erased; `edgelog consume {0} --last "
                                "5` shows its fields",
                                topic, where.field)};
+  return Ok{};
+}
+
+// --anywhere goes by no name.
+Status EraseCommand::follow_into_results(const Lakes& lakes) {
+  std::vector<std::string> fields;
+  std::ranges::transform(conditions_, std::back_inserter(fields), &Where::field);
+  auto columns = erasing::follow_fields(call_.cluster(), lakes.queries(), tables_, fields);
+  TRY(columns);
+  if (!call_.has("anywhere")) carrying_ = std::move(*columns);
+  std::ranges::move(topics_downstream(lakes.queries(), tables_), std::back_inserter(tables_));
   return Ok{};
 }
 
@@ -55,6 +68,7 @@ Result<std::vector<std::string>> EraseCommand::preview_everywhere(Lakes& lakes, 
                                 count_text(std::ssize(in_log.shown)), plural(in_log.searched, "event"), topic,
                                 in_log.keys.empty() ? "" : ", with keys such as ", joined(in_log.keys)));
   }
+  std::ranges::move(erasing::sentences_on_columns(carrying_), std::back_inserter(lines));
   std::ranges::move(preview(lakes), std::back_inserter(lines));
   const auto of_sinks = erasing::preview_sinks(call_.cluster(), tables_);
   if (of_sinks)
@@ -66,12 +80,10 @@ Result<std::vector<std::string>> EraseCommand::preview_everywhere(Lakes& lakes, 
 }
 
 Status EraseCommand::show_preview(const std::vector<std::string>& lines) const {
-  const bool is_dry_run = call_.has("dry-run");
-  if (is_dry_run && call_.has("json"))
-    return call_.done(fmt::format("{}", fmt::join(lines, "\n")),
-                      {{"events", previewed_events_}, {"rows", previewed_.named}});
-  if (is_dry_run || !call_.has("yes"))
-    for (const std::string& line : lines) (is_dry_run ? print_line : tell)(printable(line));
+  if (call_.has("dry-run"))
+    return print_lines(lines, "\n", {{"events", previewed_events_}, {"rows", previewed_.named}});
+  if (!call_.has("yes"))
+    for (const std::string& line : lines) tell(printable(line));
   return Ok{};
 }
 
@@ -83,7 +95,7 @@ Status EraseCommand::erase_everywhere() {
   TRY(lakes.find(timeout_));
   TRY(check_topics(lakes));
   const std::vector<std::string> named = tables_;
-  std::ranges::move(topics_downstream(lakes.queries(), named), std::back_inserter(tables_));
+  TRY(follow_into_results(lakes));
   TRY(make_requests(lakes));
   const auto lines = preview_everywhere(lakes, named);
   TRY(lines);

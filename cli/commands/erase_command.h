@@ -7,6 +7,7 @@
 #include "cli/erase/logs.h"
 #include "cli/erase/queries.h"
 #include "cli/erase/remains.h"
+#include "cli/erase/result_columns.h"
 #include "cli/import/records.h"
 #include "cli/lake/files.h"
 #include "cli/lake/lakes.h"
@@ -38,6 +39,7 @@ class EraseCommand {
   std::string period_phrase() const;
   std::string question(std::string_view noun) const;
   Result<std::vector<std::string>> lakes_to_await(const Lakes& lakes, const std::string& table) const;
+  std::string field_in(const Lakes& lakes, std::string table, const std::string& field) const;
   lake::Request request_for(const Lakes& lakes, const std::string& table) const;
   Status make_requests(Lakes& lakes);
   Status send_requests(Lakes& lakes);
@@ -48,6 +50,9 @@ class EraseCommand {
   Result<Matches> show_matches(Lakes& lakes, const Lakes::Awaited& table, std::vector<std::string>& lines) const;
   std::vector<std::string> preview(Lakes& lakes);
   Status list_rows(Lakes& lakes) const;
+  // With --json, the lines are joined by `separator` to one sentence.
+  Status print_lines(const std::vector<std::string>& lines, std::string_view separator,
+                     std::initializer_list<std::pair<const char*, std::int64_t>> figures) const;
   Status print_dry_run(Lakes& lakes);
   Status send_and_await(Lakes& lakes);
   Status report(Lakes& lakes) const;
@@ -55,6 +60,7 @@ class EraseCommand {
 
   Status check_topics(const Lakes& lakes) const;
   Status check_fields(const Lakes& lakes, const std::string& topic, const erasing::Found& in_log) const;
+  Status follow_into_results(const Lakes& lakes);
   Result<std::vector<std::string>> preview_everywhere(Lakes& lakes, const std::vector<std::string>& named);
   Status show_preview(const std::vector<std::string>& lines) const;
   Status add_undo_requests(Lakes& lakes, const importing::ImportRecord& record);
@@ -67,7 +73,9 @@ class EraseCommand {
   void add_outcome(const erasing::QueryOutcome& outcome);
   void await_sinks();
   void check_lake(Lakes& lakes, const Lakes::Awaited& table);
+  std::string loose_step(const std::string& topic) const;
   std::int64_t check_logs();
+  void check_unreached(const Lakes& lakes);
   void check_everything(Lakes& lakes, const Result<backup::Destination>& nightly);
   Status print_list(std::int64_t events) const;
 
@@ -76,6 +84,7 @@ class EraseCommand {
   std::vector<Where> conditions_;
   std::vector<std::string> tables_;  // Those that were named, and then their results and copies.
   CopiesOfTopics copies_;
+  erasing::CarryingColumns carrying_;  // Of the results that were not named.
   std::optional<WallMillis> from_, to_;
   Duration timeout_{};
   std::vector<lake::Request> requests_;

@@ -6,16 +6,13 @@
 #include "cli/commands/erase_command.h"
 #include "cli/commands/recovery.h"
 #include "cli/erase/sinks.h"
+#include "cli/erase/undated_letters.h"
 #include "common/text/replayed.h"
 #include "ops/erase/devices.h"
 #include "ops/model/losses.h"
 
 namespace edgelog::ops::cli {
 namespace {
-
-std::string loose_step(const std::string& topic) {
-  return fmt::format("if they are this person's, repeat the command for {} with --anywhere", topic);
-}
 
 // Dead letters are hidden without a request for their own topic, so whatever copies that topic keeps them.
 std::vector<std::string> letter_topics(Cluster& cluster, const std::vector<std::string>& named) {
@@ -101,6 +98,11 @@ void EraseCommand::await_sinks() {
   std::ranges::move(sinks.failures, std::back_inserter(failures_));
 }
 
+std::string EraseCommand::loose_step(const std::string& topic) const {
+  if (carrying_.contains(topic)) return erasing::step_for_results(topic) + ", or with --anywhere";
+  return fmt::format("if they are this person's, repeat the command for {} with --anywhere", topic);
+}
+
 // Where the files can be read, the lake's word is not enough.
 void EraseCommand::check_lake(Lakes& lakes, const Lakes::Awaited& table) {
   const lake::Reply* const reply = lakes.topic().reply(table.id, table.lake);
@@ -148,14 +150,28 @@ std::int64_t EraseCommand::check_logs() {
   return until_ms;
 }
 
+// Of what may be the person's, although no request takes it.
+void EraseCommand::check_unreached(const Lakes& lakes) {
+  Cluster& cluster = call_.cluster();
+  for (const std::string& topic : letter_topics(cluster, tables_))
+    for (const std::string& name : lakes.with_table(topic))
+      remainders_.push_back({fmt::format("Any such dead letters in the table {} of the lake {}", topic, name),
+                             erasing::Remainder::End::by_step, loose_step(topic)});
+  std::ranges::move(erasing::remainders_of_former_queries(cluster, lakes.queries(), tables_),
+                    std::back_inserter(remainders_));
+  if (!from_ && !to_) return;
+  auto letters = erasing::remainders_of_spared_letters(cluster, requests_);
+  if (letters)
+    std::ranges::move(*letters, std::back_inserter(remainders_));
+  else
+    failures_.push_back(letters.error().what);
+}
+
 void EraseCommand::check_everything(Lakes& lakes, const Result<backup::Destination>& nightly) {
   Cluster& cluster = call_.cluster();
   const std::int64_t in_log_until_ms = check_logs();
   for (const Lakes::Awaited& table : awaited_) check_lake(lakes, table);
-  for (const std::string& topic : is_undo_ ? std::vector<std::string>() : letter_topics(cluster, tables_))
-    for (const std::string& name : lakes.with_table(topic))
-      remainders_.push_back({fmt::format("Any such dead letters in the table {} of the lake {}", topic, name),
-                             erasing::Remainder::End::by_step, loose_step(topic)});
+  if (!is_undo_) check_unreached(lakes);
   for (const erasing::Remainders& more :
        {erasing::remainders_in_buckets(cluster, lakes, tables_),
         is_undo_ ? erasing::Remainders() : erasing::remainders_of_live_events(cluster),
@@ -170,11 +186,7 @@ Status EraseCommand::print_list(std::int64_t events) const {
   lines.insert(lines.end(), checked_.begin(), checked_.end());
   add_remainder_lines(remainders_, erasing::Remainder::End::by_itself, lines);
   const std::int64_t steps = add_remainder_lines(remainders_, erasing::Remainder::End::by_step, lines);
-  if (call_.has("json"))
-    return call_.done(fmt::format("{}", fmt::join(lines, "\n")),
-                      {{"events", events}, {"rows", erased_rows_}, {"steps", steps}});
-  for (const std::string& line : lines) print_line(printable(line));
-  return Ok{};
+  return print_lines(lines, "\n", {{"events", events}, {"rows", erased_rows_}, {"steps", steps}});
 }
 
 // A step that fails stops no other.

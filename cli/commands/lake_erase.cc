@@ -15,6 +15,7 @@
 #include "common/text/strings.h"
 #include "common/text/utf8.h"
 #include "common/uplink/commands.h"
+#include "lake/requests/followed_field.h"
 #include "lake/requests/versions.h"
 #include "ops/kafka/topics.h"
 
@@ -56,6 +57,8 @@ Status EraseCommand::read_values() {
     return Error{Code::invalid,
                  "expected --field and --values-file together, such as --field card --values-file cards.txt"};
   if (!call_.has("values-file")) return Ok{};
+  if (call_.text("field").find('=') != std::string::npos)
+    return Error{Code::invalid, "--field: expected a field's name without =, since the file has the values"};
   auto values = values_in_file(call_.text("values-file"));
   TRY(values);
   conditions_.push_back({call_.text("field"), std::move(*values)});
@@ -109,9 +112,18 @@ std::string EraseCommand::period_phrase() const {
 // A site is no person, and must keep its later results even if a table gives its name.
 bool EraseCommand::is_carried(const Lakes& lakes, const std::string& table) const {
   if (call_.has("anywhere")) return carries_field(lakes.queries(), table, std::nullopt);
-  return std::ranges::any_of(conditions_, [&](const auto& condition) {
-    return text::lower_case(condition.field) != "site" && carries_field(lakes.queries(), table, condition.field);
+  const auto is_from_table = [&](const std::string& name) { return carries_field(lakes.queries(), table, name); };
+  return std::ranges::any_of(conditions_, [&](const Where& where) {
+    return text::lower_case(where.field) != "site" &&
+           std::ranges::any_of(lake::names_in_field(field_in(lakes, table, where.field)), is_from_table);
   });
+}
+
+// A copy has the columns of its original.
+std::string EraseCommand::field_in(const Lakes& lakes, std::string table, const std::string& field) const {
+  while (std::ranges::count(copies_.names, table) > 0) table = lakes.topic().copies().at(table).original;
+  const auto results = carrying_.find(table);
+  return results == carrying_.end() ? field : lake::followed_field(field, results->second.at(field));
 }
 
 std::vector<std::string> EraseCommand::notes_on_other_topics(const Lakes& lakes) const {
@@ -176,7 +188,8 @@ lake::Request EraseCommand::request_for(const Lakes& lakes, const std::string& t
   for (const auto& [id, earlier] : lakes.topic().requests())
     if (earlier.topic == table) request.salt = earlier.salt;
   for (const auto& [field, values] : conditions_) {
-    std::vector<lake::Digest>& digests = request.conditions.emplace_back(lake::Condition{field, {}}).digests;
+    std::vector<lake::Digest>& digests =
+        request.conditions.emplace_back(lake::Condition{field_in(lakes, table, field), {}}).digests;
     for (const std::string& value : values)
       std::ranges::move(lake::digests_of(request.salt, value), std::back_inserter(digests));
   }
@@ -362,20 +375,19 @@ Status EraseCommand::report(Lakes& lakes) const {
   sentences.emplace_back(
       "Backup files and exports keep their copies. Events that happen from now on are kept. Earlier ones that a site "
       "delivers later, or that are imported, are erased too.");
-  if (call_.has("json"))
-    return call_.done(fmt::format("{}", fmt::join(sentences, " ")),
-                      {{"rows", rows}, {"elsewhere", elsewhere}, {"in_log_until_ms", in_log_until_ms}});
-  for (const std::string& sentence : sentences) print_line(printable(sentence));
+  return print_lines(sentences, " ", {{"rows", rows}, {"elsewhere", elsewhere}, {"in_log_until_ms", in_log_until_ms}});
+}
+
+Status EraseCommand::print_lines(const std::vector<std::string>& lines, std::string_view separator,
+                                 std::initializer_list<std::pair<const char*, std::int64_t>> figures) const {
+  if (call_.has("json")) return call_.done(fmt::format("{}", fmt::join(lines, separator)), figures);
+  for (const std::string& line : lines) print_line(printable(line));
   return Ok{};
 }
 
 Status EraseCommand::print_dry_run(Lakes& lakes) {
   const auto lines = preview(lakes);
-  if (call_.has("json"))
-    TRY(call_.done(fmt::format("{}", fmt::join(lines, "\n")),
-                   {{"rows", previewed_.named}, {"elsewhere", previewed_.loose}}));
-  else
-    for (const std::string& line : lines) print_line(printable(line));
+  TRY(print_lines(lines, "\n", {{"rows", previewed_.named}, {"elsewhere", previewed_.loose}}));
   return lakes.check_complete();
 }
 

@@ -11,6 +11,7 @@
 #include "common/io/files.h"
 #include "common/text/lines.h"
 #include "common/text/strings.h"
+#include "lake/requests/followed_field.h"
 #include "lake/tables/records.h"
 #include "ops/model/object.h"
 
@@ -73,7 +74,7 @@ Status print_requests(const Call& call, Lakes& lakes) {
   for (const lake::Request* request : requests) {
     std::vector<std::string> fields, waiting;
     std::int64_t rows = 0;
-    for (const lake::Condition& condition : request->conditions) fields.push_back(condition.field);
+    for (const lake::Condition& condition : request->conditions) fields.push_back(lake::asked_field(condition));
     for (const std::string& name : lakes.with_table(request->topic)) {
       const lake::Reply* const reply = lakes.topic().reply(request->id, name);
       reply ? void(rows += reply->rows) : waiting.push_back(name);

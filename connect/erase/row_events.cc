@@ -5,6 +5,7 @@
 #include "common/json/builder.h"
 #include "common/text/history.h"
 #include "common/text/strings.h"
+#include "lake/requests/followed_field.h"
 
 namespace edgelog::connect {
 namespace {
@@ -15,11 +16,6 @@ bool holds_numbers(Type type) {
   constexpr std::array types{Type::int16,   Type::int32,   Type::int64,  Type::float32,
                              Type::float64, Type::numeric, Type::number, Type::number_or_text};
   return std::ranges::count(types, type) > 0;
-}
-
-bool names_the_key(const lake::Condition& condition) {
-  const std::string field = text::lower_case(condition.field);
-  return field == "key" || field == "site" || field == "device";
 }
 
 }  // namespace
@@ -59,9 +55,11 @@ std::optional<RowEvents::Role> RowEvents::role_of(const Column& column, const De
 
 // A request may also name a path within the field, or the lake's column for one of its types, such as card_text.
 bool RowEvents::is_named_by(const lake::Condition& condition, const Column& column) const {
-  const std::string field = text::lower_case(condition.field), name = text::lower_case(column.name);
-  const std::string_view path = std::string_view(field).substr(is_wrapped_ && field.starts_with("payload.") ? 8 : 0);
-  return path == name || path.starts_with(name + '.') || path.starts_with(name + '_');
+  const std::string name = text::lower_case(column.name);
+  return std::ranges::any_of(lake::names_in_field(condition.field), [&](std::string_view field) {
+    const std::string_view path = field.substr(is_wrapped_ && field.starts_with("payload.") ? 8 : 0);
+    return path == name || path.starts_with(name + '.') || path.starts_with(name + '_');
+  });
 }
 
 // A column with a default is the owner's, and its id 7 is not the word 7 in an event.
@@ -81,9 +79,10 @@ std::string RowEvents::lacked_by(const lake::Request& request) const {
   if (is_undo(request)) return has_results_ ? "" : import_column;
   for (const lake::Condition& condition : request.conditions) {
     const auto is_named = [&](const Column& column) { return is_named_by(condition, column); };
-    const bool has_column =
-        names_the_key(condition) ? std::ranges::count(roles_, Role::key) > 0 : std::ranges::any_of(columns_, is_named);
-    if (!has_column && !request.anywhere) return condition.field;
+    const bool has_column = lake::is_met_in_key(condition) ? std::ranges::count(roles_, Role::key) > 0
+                                                           : std::ranges::any_of(columns_, is_named);
+    if (!has_column && !request.anywhere)
+      return (lake::is_followed(condition) ? "that carries " : "") + lake::asked_field(condition);
   }
   return "";
 }

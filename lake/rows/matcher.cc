@@ -10,6 +10,7 @@
 #include "common/text/strings.h"
 #include "common/text/utf8.h"
 #include "lake/requests/exact_numbers.h"
+#include "lake/requests/followed_field.h"
 #include "lake/rows/fixed_columns.h"
 
 namespace edgelog::lake {
@@ -49,6 +50,15 @@ std::string_view first_token(std::string_view json) {
   return json.substr(0, end + 1);
 }
 
+void add_paths_named(const std::string& name, const Columns& columns, std::set<std::string>& paths) {
+  if (!name.starts_with(top)) paths.insert(name);
+  if (name == device_path) paths.insert(key_path);
+  if (name != site_path && name != device_path) paths.insert(top + ("." + name));
+  for (const Column& column : columns)
+    if (!column.field.empty() && text::lower_case(column.name) == name)
+      paths.insert(top + ("." + text::lower_case(column.field)));
+}
+
 }  // namespace
 
 void Matcher::add(const Request& request, const Condition& condition) {
@@ -61,13 +71,8 @@ void Matcher::add(const Request& request, const Condition& condition) {
 
 void Matcher::use(const Columns& columns) {
   for (Term& term : terms_) {
-    term.paths = {term.field};
-    if (term.field == device_path) term.paths.insert(key_path);
-    if (term.field != site_path && term.field != device_path) term.paths.insert(top + ("." + term.field));
-    for (const Column& column : columns)
-      if (!column.field.empty() && text::lower_case(column.name) == term.field)
-        term.paths.insert(top + ("." + text::lower_case(column.field)));
-    if (term.field.starts_with(top)) term.paths.erase(term.field);
+    term.paths.clear();
+    for (const std::string& name : names_in_field(term.field)) add_paths_named(name, columns, term.paths);
   }
 }
 

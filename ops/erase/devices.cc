@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "common/text/strings.h"
+#include "lake/requests/followed_field.h"
 #include "lake/requests/versions.h"
 #include "lake/rows/eraser.h"
 #include "lake/rows/fixed_columns.h"
@@ -15,11 +16,7 @@ namespace edgelog::ops::erasing {
 namespace {
 
 bool names_only_keys(const lake::Request& request) {
-  const auto is_on_key = [](const lake::Condition& condition) {
-    const std::string field = text::lower_case(condition.field);
-    return field == "key" || field == "site" || field == "device";
-  };
-  return request.version == lake::everywhere_version && std::ranges::all_of(request.conditions, is_on_key);
+  return request.version == lake::everywhere_version && std::ranges::all_of(request.conditions, lake::is_met_in_key);
 }
 
 // Judges a key as if it were an event without fields.

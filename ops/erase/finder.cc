@@ -4,12 +4,15 @@
 #include <numeric>
 
 #include "common/text/base64.h"
+#include "common/text/event_columns.h"
 #include "common/text/strings.h"
 #include "common/uplink/names.h"
 #include "lake/reader/archive.h"
+#include "lake/requests/followed_field.h"
 #include "lake/requests/versions.h"
 #include "lake/rows/fixed_columns.h"
 #include "lake/scan/record_maker.h"
+#include "ops/erase/message_time.h"
 #include "ops/kafka/topics.h"
 #include "ops/model/losses.h"
 #include "ops/model/object.h"
@@ -20,6 +23,7 @@ namespace {
 // The event in a dead letter (docs/internals/formats.md). A message that a mapping has refused has no topic yet.
 struct Refused {
   std::string topic, key, value;
+  std::string time_ms = {};  // the device's, if only the message tells it
 };
 
 Refused refused_in(const std::string& letters, const EventView& letter, json::Reader& reader) {
@@ -31,6 +35,9 @@ Refused refused_in(const std::string& letters, const EventView& letter, json::Re
   if (told.has("query")) return {told.text("topic"), whole("key"), whole("value")};
   if (told.has("payload")) refused.value = whole("payload");
   if (told.has("payload_base64")) refused.value = text::from_base64(whole("payload_base64")).value_or("");
+  if (!told.has("stream"))  // An unresolved event has its headers.
+    if (const auto time_ms = time_in_message(refused.value, letter.time_ms, reader))
+      refused.time_ms = std::to_string(*time_ms);
   return refused;
 }
 
@@ -127,8 +134,11 @@ Finder::Origin& Finder::origin_named(const std::string& topic) {
   const std::string& name = topic.empty() || std::ranges::any_of(erasures_, is_for(topic)) ? topic : topic_;
   if (const auto found = origins_.find(name); found != origins_.end()) return found->second;
   Origin origin{{}, lake::Schema(lake::fixed_columns(), {})};
-  for (const lake::Erasure& erasure : erasures_)
-    if (name.empty() || is_for(name)(erasure) || is_for(topic_)(erasure)) origin.erasures.push_back(erasure);
+  for (const lake::Erasure& erasure : erasures_) {
+    // A result's column is no field of a device's message.
+    const bool is_for_messages = name.empty() && std::ranges::none_of(erasure.request.conditions, lake::is_followed);
+    if (is_for_messages || is_for(name)(erasure) || is_for(topic_)(erasure)) origin.erasures.push_back(erasure);
+  }
   return origins_.emplace(name, std::move(origin)).first->second;
 }
 
@@ -145,6 +155,11 @@ void Finder::add(const EventView& record) {
     refused = refused_in(topic_, record, json_);
     event.key = refused.key;
     event.value = refused.value;
+  }
+  if (!refused.time_ms.empty()) {
+    headers.insert(headers.end(),
+                   {{text::TimeHeaders::clock_name, "ok"}, {text::TimeHeaders::time_name, refused.time_ms}});
+    event.headers = headers;
   }
   Origin& origin = origin_named(refused.topic);
   const auto result = record.from_agent ? std::nullopt : lake::result_in(event);

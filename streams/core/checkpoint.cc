@@ -54,7 +54,8 @@ constexpr std::array<std::pair<std::string_view, std::int64_t Checkpoint::*>, 40
 }};
 
 // None of them needs escapes: they have only the characters of topics, queries, time zones and lists of plain names.
-constexpr std::array<std::pair<std::string_view, std::string Checkpoint::*>, 8> checkpoint_texts{{
+constexpr std::array<std::pair<std::string_view, std::string Checkpoint::*>, 9> checkpoint_texts{{
+    {"origins", &Checkpoint::origins},
     {"carried", &Checkpoint::carried},
     {"backlog", &Checkpoint::backlog},
     {"writer", &Checkpoint::writer},

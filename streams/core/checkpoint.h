@@ -67,6 +67,7 @@ struct Checkpoint {
   // For `edgelog lake erase`.
   Millis back = 0;           // how long before its window a record can still shape a result
   std::string carried = {};  // the result columns that come from a table or previous(), with commas; * may be any
+  std::string origins = {};  // the result columns that carry fields of this topic; see sql/field_origins.h
 
   // For a recovery that loses results; see core/marks.h. Only the first input has `wrote` and `unmarked`.
   struct Written {

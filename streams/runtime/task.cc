@@ -4,6 +4,7 @@
 #include "common/io/loop.h"
 #include "common/text/iso8601.h"
 #include "streams/kafka/resume.h"
+#include "streams/runtime/origins_text.h"
 
 namespace edgelog::streams {
 namespace {
@@ -342,6 +343,7 @@ Status Task::commit() {
     checkpoint.tasks = query_.split ? task_.topic_partitions : 0;
     checkpoint.writer = upstream_->last_writer(i);
     checkpoint.carried = carried_names(select_->columns());
+    checkpoint.origins = origins_text(select_->columns(), task_.inputs[i].topic);
   }
   TRY(publisher_->commit(committed_));
   committed_at_ = io::boottime_now();

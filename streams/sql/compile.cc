@@ -267,6 +267,7 @@ Status use_rewritten(sqlite::Database& database, Draft& draft, Compiled& compile
     compiled.results[i].milliseconds = draft.tree->columns[i].unit == TimeUnit::milliseconds;
     compiled.results[i].instant = draft.tree->columns[i].kind == Kind::instant;
     compiled.results[i].carried = draft.tree->columns[i].is_carried;
+    compiled.results[i].fields = draft.tree->columns[i].fields;
   }
   return Ok{};
 }

@@ -20,6 +20,7 @@ struct ResultField {
   bool milliseconds = false;  // since 1970
   bool instant = false;       // a text like that of event_time
   bool carried = false;       // see Column::is_carried
+  FieldOrigins fields = {};
 };
 
 struct Compiled {

@@ -10,6 +10,7 @@
 #include "streams/sql/api.h"
 #include "streams/sql/compile.h"
 #include "streams/sql/event_columns.h"
+#include "streams/sql/field_origins.h"
 #include "streams/sql/rules.h"
 
 namespace edgelog::streams {
@@ -110,6 +111,7 @@ class Resolver {
     std::vector<std::vector<Column>> columns;
     for (SelectCore& core : tree.cores) {
       TRY(visit(core, tree.cores.size() == 1 ? tree.order : no_order, {&scope, nullptr, &core}));
+      share_joined_origins(core);
       columns.push_back(add_columns(tree, core));
       for (const ResultItem& result : core.results)
         if (!is_value && name_of(result) != "key") passes_extracted_json(draft_, result.expression);
@@ -174,6 +176,7 @@ class Resolver {
       for (std::size_t i = 0; i < with->columns.size(); ++i) item.columns[i].name = with->columns[i];
     } else {
       item.columns = stored_columns(database_, draft_.query, item.name);
+      set_stored_origins(draft_.query, item);
       item.is_topic = !item.columns.empty() && item.columns[0].origin == Column::Origin::topic;
       for (Column& column : item.columns) {
         column.is_reading |= column.kind == Kind::from_json && std::ranges::any_of(item.arguments, is_reading);
@@ -300,6 +303,7 @@ class Resolver {
       column.unit = time_unit_of(result.expression);
       column.date_form = date_form_of(result.expression);
       column.is_carried = is_carried(result.expression);
+      column.fields = origins_of(result.expression);
       if (result.alias && tree.cores.size() == 1 && calls(result.expression, {"json_extract"}) && column.name != "key")
         column.extraction = &result.expression;
     }
@@ -310,6 +314,7 @@ class Resolver {
       if (columns[i].kind != Kind::null && &core != tree.cores.data())
         tree.columns[i].date_form = common_form(tree.columns[i].date_form, columns[i].date_form);
       tree.columns[i].is_carried |= columns[i].is_carried;
+      tree.columns[i].fields = common_origins(tree.columns[i], columns[i]);
       tree.columns[i].kind = common_kind(tree.columns[i].kind, columns[i].kind);
       tree.columns[i].is_reading |= columns[i].is_reading;
       if (tree.columns[i].unit != columns[i].unit) tree.columns[i].unit = TimeUnit::none;

@@ -6,6 +6,7 @@
 #include <functional>
 #include <memory>
 #include <optional>
+#include <set>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -29,6 +30,9 @@ struct TokenRange {
   std::size_t first = 0, last = 0;
 };
 
+// The fields whose value a column has; see field_origins.h. Each is a topic, and a path in lower case.
+using FieldOrigins = std::set<std::pair<std::string, std::string>>;
+
 struct Column {
   std::string name;  // as SQLite spells it
   Kind kind = Kind::unknown;
@@ -41,6 +45,7 @@ struct Column {
   TimeUnit unit = TimeUnit::none;
   DateForm date_form = DateForm::none;
   bool is_carried = false;  // its values may come from a table or from previous(), and so from no record
+  FieldOrigins fields = {};
 
   bool is_of_topic(std::string_view stored) const { return origin == Origin::topic && stored_name == stored; }
 };

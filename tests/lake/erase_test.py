@@ -1,7 +1,9 @@
 """`edgelog erase` takes a person from each of edgelog's readers, with or without a lake, and nobody else."""
 
 import json
+import sqlite3
 import time
+from contextlib import closing
 
 import pytest
 from procs import write_text
@@ -104,6 +106,57 @@ class Erase(UnionTest):
             read = world.run('consume', REQUESTS, EDGELOG_KAFKA_CONFIG=str(world.log.config(user)))
             self.assertEqual('hash' in read.stdout, user == 'watch', user)
         self.assertEqual(world.edgelog('consume', 'climate', user='bi'), '')
+
+    def test_a_period_takes_a_dead_letter_by_the_time_in_its_message_and_lists_the_rest(self):
+        world, march_s = self.world, 1_709_287_200
+        world.produce('climate', entries(['A']))
+        taken = [{'at': march_s * 1000}, {'data': {'eventTime': '2024-03-01T10:00:00+01:00'}}, {'ts': march_s}]
+        spared = [{'at': march_s + 40 * 86_400}, {'serial': march_s}, {'at': march_s, 'time': march_s + 40 * 86_400}]
+        letters = [{'agent': 'north', 'payload': json.dumps({'card': 'A'} | more)} for more in taken + spared]
+        world.edgelog('topic', 'create', 'edgelog.dead-letters', '--partitions', '1', '--if-absent')
+        world.produce('edgelog.dead-letters', [{'key': 'north/hall', 'value': json.dumps(one)} for one in letters])
+        said = self.erase('--where', 'card=A', '--from', '2024-02-20', '--to', '2024-03-10')
+        self.assertEqual(self.consumed('edgelog.dead-letters'), letters[len(taken) :])
+        self.assertRegex(said, '3 dead letters in edgelog.dead-letters with the value, .*without --from and --to')
+        self.assertNotIn('dead letters in', self.erase('--where', 'card=A'))
+        self.assertEqual(self.consumed('edgelog.dead-letters'), [])
+
+    def test_a_renamed_field_leaves_the_tables_of_results_and_a_namesake_stays(self):
+        world, letter = self.world, {'agent': 'north', 'payload': '{"badge":7}'}
+        world.produce('climate', entries([7, 8]))
+        world.edgelog('topic', 'create', 'edgelog.dead-letters', '--partitions', '1', '--if-absent')
+        world.produce('edgelog.dead-letters', [{'key': 'north/hall', 'value': json.dumps(letter)}])
+        queries = Queries(world, 'climate')
+        fields = 'from.climate = { n = "integer", card = "integer" }'
+        queries.add('badges', 'SELECT key, n, card AS badge, n + 6 AS card FROM climate', fields)
+        queries.restart()
+        until(lambda: len(world.run('consume', 'out-badges').stdout.splitlines()) == 2, queries.process.tail)
+        sink = f'[sink.db]\ntopics = ["out-badges"]\ntable = "badges"\ndatabase = "sqlite:{self.folder}/db"'
+        lake = Lake(world, 'years', ['out-badges']).start(sink)
+        with closing(sqlite3.connect(self.folder / 'db', timeout=60)) as database:
+
+            def badges():
+                exists = database.execute("SELECT 1 FROM sqlite_master WHERE name = 'badges'").fetchall()
+                return database.execute('SELECT badge FROM badges ORDER BY 1').fetchall() if exists else []
+
+            until(lambda: badges() == [(7,), (8,)] and lake.positions('out-badges'), lake.process.tail)
+            self.assertIn('Erased 1 row of out-badges from the lake years', self.erase('--where', 'card=7'))
+            self.assertEqual(badges(), [(8,)])
+        self.assertEqual(self.consumed('out-badges'), [{'n': 1, 'badge': 8, 'card': 7}])
+        self.assertEqual(self.consumed('edgelog.dead-letters'), [letter])
+
+    def test_a_lake_whose_login_cannot_reply_names_the_role_until_it_has_it(self):
+        world = self.world
+        lake = self.archive(entries(['A', 'B']))
+        self.erase('--where', 'card=B')
+        lake.process.stop()
+        world.add_user('copier', 'sink', '--topics', 'climate')
+        lake.start('', user='copier')
+        self.assertIn('`edgelog user add USER --role lake`', lake.await_reason(REQUESTS))
+        self.assertEqual(lake.states()[0][0], 'waiting')
+        world.add_user('copier', 'lake', '--topics', 'climate')
+        self.assertIn('Erased 1 row of climate from the lake years', self.erase('--where', 'card=A'))
+        until(lambda: lake.states()[0][0] == 'running', lake.states)
 
     def test_copies_of_dead_letters_are_listed_and_their_step_ends_them(self):
         world, letters = self.world, 'edgelog.dead-letters'

@@ -22,10 +22,10 @@ class Lake:
         self.process = Process(name, [world.bin / 'edgelog-connect', '--config', self.file], world.folder / f'{name}.log')
         world.started.callback(self.process.stop)
 
-    def start(self, more: str = 'union_read = true', store: str = '') -> 'Lake':
+    def start(self, more: str = 'union_read = true', store: str = '', user: str = 'lake') -> 'Lake':
         log, store = self.world.log, store or f'url = "{self.folder}"'
         # Apache Kafka knows only admin by PLAIN, and Debian 12's librdkafka fails its SCRAM.
-        login = log.login('lake') if self.world.ours else log.login('admin', 'PLAIN')
+        login = log.login(user) if self.world.ours else log.login('admin', 'PLAIN')
         del login['sasl.password']
         login['sasl.password_file'] = log.password_file(login['sasl.username'])
         self.process.stop()

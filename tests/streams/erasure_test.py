@@ -113,6 +113,79 @@ class Erasures(live.TestCase):
         self.assertIn('The query cards is up to date', self.erase())
         self.assertEqual(len(found.all()), 2)
 
+    def test_a_condition_applies_to_the_columns_that_carry_its_field(self):
+        stage, day = self.stage, 'window = "1d"'
+        stage.topic('u')
+        stage.query('counts', 'SELECT key, count(card) AS card FROM t GROUP BY key', CARD, day)
+        stage.query('last', 'SELECT key, max(card) AS badge FROM t GROUP BY key', CARD, day)
+        stage.query('chained', 'SELECT key, max(badge) AS who FROM last GROUP BY key', 'from.last.badge = "integer"', day)
+        mixed = 'SELECT key, max(v) AS card FROM (SELECT key, card AS v FROM t UNION ALL SELECT key, floor FROM u) GROUP BY key'
+        stage.query('mixed', mixed, CARD, 'from.u.floor = "integer"', day)
+        stage.query('shared', 'SELECT key, card FROM t', CARD)
+        stage.query('sharer', 'SELECT key, floor AS card FROM u', 'from.u.floor = "integer"', to='shared')
+        stage.query('alarms', 'SELECT key, card FROM t', CARD)
+        stage.query('lifts', 'SELECT key, floor FROM u', 'from.u.floor = "integer"', to='alarms')
+        stage.send('u', {'floor': 7}, DAYS[0] + 20, key='ams/lift')
+        for second in range(7):
+            self.enter('ams/2', DAYS[0] + second, 2)
+        self.enter('ams/1', DAYS[0] + 10, 1)
+        self.enter('ams/1', DAYS[0] + 11, 7)
+        stage.start()
+
+        def keys_with_7(topic: str) -> set[str]:
+            return {key for key, value in self.shown(topic) if 7 in value.values()}
+
+        both = {'ams/1', 'ams/lift'}
+        before = {'counts': {'ams/2'}, 'last': {'ams/1'}, 'chained': {'ams/1'}, 'mixed': both, 'shared': both, 'alarms': both}
+        for topic in before:
+            stage.results(topic)
+        eventually(lambda: {topic: keys_with_7(topic) for topic in before}, before)
+        preview, said = self.erase('--dry-run'), self.erase()
+        after = before | {'last': set(), 'chained': set(), 'alarms': {'ams/lift'}}
+        self.assertEqual({topic: keys_with_7(topic) for topic in before}, after)
+        self.assertIn('The results in chained carry card in the column who.', preview)
+        self.assertIn('No column of the results in counts is known to carry card', preview)
+        for topic in ('counts', 'mixed', 'shared'):
+            self.assertRegex(said, f'of {topic} with the value in another field: .* with that column in --where')
+
+    def test_a_field_is_followed_through_functions_joins_and_the_key(self):
+        stage, day = self.stage, 'window = "1d"'
+        stage.topic('u')
+        fields = 'from.t = { card = "integer", guest = "json", cards = "json" }', 'from.u = { id = "integer", card = "integer" }'
+        sql = """WITH seen(k, c, g, place) AS (SELECT key, card, guest, split_part(key, '/', 1) FROM t)
+            SELECT CAST(c AS TEXT) AS key, k AS door, place, g, lower(g ->> '$.mail') AS mail, c + 1 AS next, u.id AS same,
+                   u.card AS other, coalesce(c, 0) AS known, (SELECT max(value) FROM t, json_each(cards)) AS one
+            FROM seen JOIN u ON u.id = c AND u.card > 0"""
+        stage.query('wide', sql, *fields, day)
+        stage.send('t', {'card': 7, 'guest': {'mail': 'a'}, 'cards': [7]}, DAYS[0], key='ams/1')
+        stage.start().await_ready()
+        for field, columns in (
+            ('card', 'columns key, known, same'),
+            ('guest.mail', 'columns g.mail, mail'),
+            ('cards', 'column one'),
+            ('key', 'column door'),
+            ('site', 'column place'),
+        ):
+            said = self.edgelog('erase', 't', '--where', f'{field}=7', '--dry-run').stdout
+            self.assertIn(f'The results in wide carry {field} in the {columns}.', said)
+
+    def test_results_of_unknown_origin_stay_and_are_listed_with_their_step(self):
+        stage = self.stage
+        for name in ('old', 'gone'):
+            stage.query(name, 'SELECT key, card FROM t GROUP BY key, card', CARD, 'window = "1d"')
+        self.enter('ams/1', DAYS[0], 7)
+        instance, found = stage.start(), [stage.results(name) for name in ('old', 'gone')]
+        eventually(lambda: [results.values('card') for results in found], [[7], [7]])
+        instance.stop()
+        stage.delete_group('edgelog-streams.gone')
+        stage.drop_from_checkpoints('old', 't', 'origins')
+        said = self.erase('--wait', '0s', code=1)
+        self.assertIn('1 event of old with the value in another field', said)
+        self.assertRegex(said, 'Any such results in gone, of a query that no longer writes there: .*command for gone')
+        self.assertEqual((len(self.shown('old')), len(self.shown('gone'))), (1, 1))
+        self.erase(topic='gone')
+        self.assertEqual(self.shown('gone'), [])
+
     def test_an_erasure_reprices_only_the_results_that_depend_on_it(self):
         found, wanted = self.start_bills()
         self.erase()

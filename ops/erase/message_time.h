@@ -1,0 +1,16 @@
+#pragma once
+// Reads the device's time in a message that a mapping has refused, and for which no rule can therefore tell it.
+#include <cstdint>
+#include <optional>
+#include <string_view>
+
+#include "common/json/reader.h"
+
+namespace edgelog::ops::erasing {
+
+// In milliseconds. It is the time in the members of a JSON object whose names speak of one, such as `ts` or
+// `eventTime`: in ISO 8601, or as a number since 1970. Nothing if they state none or several between the year 2000 and
+// the arrival.
+std::optional<std::int64_t> time_in_message(std::string_view message, std::int64_t arrival_ms, json::Reader& reader);
+
+}  // namespace edgelog::ops::erasing
