@@ -167,6 +167,7 @@ Status resolve(GatewayConfig& config) {
   config.mqtt_options.user = config.user;
   // Each batch gets an answer, and a busy Mosquitto takes milliseconds to acknowledge it. Its own limit holds too.
   config.mqtt_options.in_flight_max = 256;
+  config.mqtt_options.backoff_max = milliseconds(500);  // It must be back before the sites that hold a danger.
   if (!config.password_file.empty()) {
     auto secret = config::read_secret(config.password_file);
     if (!secret) return bad("password_file", secret.error());

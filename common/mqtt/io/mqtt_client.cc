@@ -294,6 +294,7 @@ struct MqttClient::State : std::enable_shared_from_this<MqttClient::State> {
 
   void connect_on_other_terms() {
     phase = Phase::idle;
+    hurried = true;
     drop_connection();
     alarm.wake_at(boottime_now() + other_terms_pause);
   }
@@ -374,7 +375,10 @@ struct MqttClient::State : std::enable_shared_from_this<MqttClient::State> {
 
   void ready() {
     phase = Phase::ready;
-    timeouts->succeeded(boottime_now() - subscribing_since);
+    hurried = false;
+    // In a crowd, the time shows the server's queue rather than the link.
+    const Duration took = boottime_now() - subscribing_since;
+    timeouts->succeeded(subscribing_since < crowded_until ? std::min(took, timeouts->round_trip()) : took);
     retry.ready(attempted_at);  // on a slow link, the handshake is much of a connection's life
     in_flight = 0;
     first_ticket = next_ticket;
@@ -389,6 +393,7 @@ struct MqttClient::State : std::enable_shared_from_this<MqttClient::State> {
 
   void broken(const std::string& why, Culprit culprit = Culprit::server) {
     phase = Phase::idle;
+    hurried = false;
     probe.cancel();
     in_flight = 0;
     early.clear();
@@ -409,6 +414,7 @@ struct MqttClient::State : std::enable_shared_from_this<MqttClient::State> {
 
   void on_alarm() {
     if (phase == Phase::idle) return attempt();
+    if (phase == Phase::yielding) return connect();
     if (phase == Phase::ready) return ask_again();
     if (phase == Phase::probing) return broken(not_connected(options, no_answer));
     if (boottime_now() >= give_up_at) return broken(not_connected(options, slow_handshake));
@@ -427,9 +433,14 @@ struct MqttClient::State : std::enable_shared_from_this<MqttClient::State> {
   // Paho's own timeout. It cannot see whether bytes arrive, so behind the relay ours comes first.
   Duration timeout() const { return options.relayed ? HandshakeTimeouts::total : connect_timeout; }
 
+  void hurry() {
+    if (std::exchange(hurried, true)) return;
+    if (phase == Phase::idle || phase == Phase::yielding) alarm.wake_at(boottime_now());
+  }
+
   void attempt() {
     ++connection;
-    server_said_goodbye = false;
+    server_said_goodbye = reached_server = false;
     if (!options.relayed) return connect();
     phase = Phase::dialling;
     const auto opened = [weak = weak_from_this()](const Result<LoopbackRelay::Door>& door) {
@@ -450,12 +461,17 @@ struct MqttClient::State : std::enable_shared_from_this<MqttClient::State> {
     // Both mean plain HTTP. Paho 1.3.12 understands only these schemes here, and 1.3.14 insists on one.
     connect_options.set_http_proxy("http://" + proxy);
     connect_options.set_https_proxy("https://" + proxy);
-    connect();
+    if (hurried || retry.head_start() == Duration{0}) return connect();
+    phase = Phase::yielding;
+    alarm.wake_at(boottime_now() + retry.head_start());
   }
 
   void connect() {
     phase = Phase::connecting;
+    reached_server = true;
     attempted_at = boottime_now();
+    retry.handshake_began(attempted_at);
+    crowded_until = retry.server_failed() ? retry.extended_deadline(attempted_at) : Instant{};
     give_up_at = retry.give_up_at(attempted_at + Duration{5 * timeouts->round_trip().value()});
     alarm.wake_at(std::min(handshake_deadline(), give_up_at));
     connect_options.set_keep_alive_interval(std::chrono::milliseconds(to_millis(keep_alive)));
@@ -524,8 +540,9 @@ struct MqttClient::State : std::enable_shared_from_this<MqttClient::State> {
   // Called on Paho's threads, which know of one connection at a time.
   void lost(const std::string& why) { put(Broken{connection.load(), why}); }
 
+  // yielding: the server has taken the connection, and others have their head start.
   // probing: the connection failed, and nobody knows yet why.
-  enum class Phase : unsigned char { idle, dialling, connecting, probing, subscribing, ready };
+  enum class Phase : unsigned char { idle, dialling, yielding, connecting, probing, subscribing, ready };
 
   bool accepted() const { return phase == Phase::subscribing || phase == Phase::ready; }
 
@@ -555,9 +572,10 @@ struct MqttClient::State : std::enable_shared_from_this<MqttClient::State> {
   std::vector<MqttMessage> early;  // between CONNACK and `connected`; the server's own window bounds it
   Phase phase = Phase::idle;
   std::atomic<std::uint64_t> connection = 0;
-  Instant attempted_at{}, subscribing_since{}, give_up_at = never;
+  Instant attempted_at{}, subscribing_since{}, crowded_until{}, give_up_at = never;
   std::uint64_t next_ticket = 1, first_ticket = 1;
   std::size_t window = 0, in_flight = 0;
+  bool hurried = false, reached_server = false;  // of the latest attempt
   bool closed = false;
 
   std::mutex mutex;
@@ -610,6 +628,8 @@ void MqttClient::unsubscribe(const std::string& filter) {
   }
 }
 
+void MqttClient::hurry() { state_->hurry(); }
+
 bool MqttClient::connected() const { return state_->phase == State::Phase::ready; }
 
 std::size_t MqttClient::places() const {
@@ -656,6 +676,8 @@ Result<std::uint64_t> MqttClient::publish_unconfirmed(const std::string& topic, 
 
 const mqtt::ServerLimits& MqttClient::limits() const { return state_->limits; }
 bool MqttClient::server_failed() const { return state_->retry.server_failed(); }
+bool MqttClient::reached_server() const { return state_->reached_server; }
+Instant MqttClient::crowded_until() const { return state_->crowded_until; }
 Transfer MqttClient::transfer() const { return state_->relay.transfer(); }
 PathSigns MqttClient::path_signs() const { return state_->relay.path_signs(); }
 void MqttClient::discard_unsent() { state_->relay.discard_unsent(); }

@@ -65,6 +65,8 @@ class MqttClient {
   // A filter that every connection subscribes to, now and later.
   void subscribe(std::string filter, int qos = 1);
   void unsubscribe(const std::string& filter);
+  // The present or next attempt goes ahead now, without waiting for its turn or leaving others a head start.
+  void hurry();
 
   // True from `connected` to `disconnected`: subscribed and able to publish.
   bool connected() const;
@@ -83,6 +85,9 @@ class MqttClient {
   // Whether a failure since the last session was the server's, as opposed to the path's. Without
   // MqttOptions::relayed, every failure counts as the server's.
   bool server_failed() const;
+  bool reached_server() const;  // The latest attempt has begun a handshake.
+  // If this connection followed a failure of the server: until when that may be busy with its other clients.
+  Instant crowded_until() const;
   Transfer transfer() const;     // zero without MqttOptions::relayed
   PathSigns path_signs() const;  // likewise; in `disconnected`, those of the connection that has ended
   // When this connection ends, the kernel drops what it has not delivered. It needs MqttOptions::relayed.

@@ -32,17 +32,13 @@ SessionLink::SessionLink(Loop& loop, MqttOptions server, mqtt::SessionOptions se
       handlers_(std::move(handlers)),
       session_(with_login(std::move(session), server_), session_handlers()),
       link_(loop,
-            {.opened =
-                 [this] {
-                   progress_ = Progress::reached;
-                   give_up_at_ = retry_.give_up_at(boottime_now());
-                   extended_deadline_ = retry_.extended_deadline(boottime_now());
-                   session_.opened(boottime_now());
-                   check_session();
-                 },
+            {.opened = [this] { dialled(); },
              .received = [this](Bytes bytes) { return receive(bytes); },
              .closed = [this](const std::string& reason) { lost(reason); }},
-            {.unused_bytes_max = session_.packet_bytes_max(), .tls = make_tls(server_.tls), .proxy = server_.proxy}),
+            {.unused_bytes_max = session_.packet_bytes_max(),
+             .tls = make_tls(server_.tls),
+             .address_timeout = server_.timeouts ? HandshakeTimeouts::total : ByteLinkOptions{}.address_timeout,
+             .proxy = server_.proxy}),
       alarm_(loop, [this] { on_alarm(); }),
       redial_(loop, [this] { dial(); }),
       probe_(loop, server_.proxy),
@@ -56,6 +52,7 @@ mqtt::SessionHandlers SessionLink::session_handlers() {
     give_up_at_ = never;
     extended_deadline_ = {};
     retry_.ready(boottime_now());
+    if (server_.timeouts) server_.timeouts->succeeded(Duration{0});
     if (const std::string lacks = session_.shortfall(); std::exchange(shortfall_, lacks) != lacks && !lacks.empty())
       LOG(warning, "{}: {}", address_of(server_), lacks);
     handlers_.session.subscribed(kept);
@@ -71,6 +68,25 @@ void SessionLink::start() {
 void SessionLink::dial() {
   progress_ = Progress::dialling;
   link_.dial({server_.host, server_.port});
+  if (server_.timeouts) alarm_.wake_at(boottime_now() + server_.timeouts->dial());
+}
+
+void SessionLink::dialled() {
+  if (retry_.head_start() == Duration{0}) return begin_handshake();
+  progress_ = Progress::yielding;
+  link_.pause();  // A read would begin the TLS handshake.
+  alarm_.wake_at(boottime_now() + retry_.head_start());
+}
+
+void SessionLink::begin_handshake() {
+  const Instant now = boottime_now();
+  progress_ = Progress::reached;
+  retry_.handshake_began(now);
+  give_up_at_ = retry_.give_up_at(now);
+  extended_deadline_ = retry_.extended_deadline(now);
+  session_.opened(now);
+  check_session();
+  if (link_.paused()) link_.read_on();
 }
 
 void SessionLink::close() {
@@ -129,6 +145,7 @@ void SessionLink::check_session() {
 void SessionLink::lost(const std::string& reason) {
   leaving_ = false;
   if (closed_) return;
+  alarm_.wake_at(alarm_at_ = never);
   give_up_at_ = never;
   const bool accepted = session_.accepted();
   if (const std::string cause = session_.closed(); !cause.empty()) return retry_later(not_connected(server_, cause));
@@ -155,6 +172,12 @@ void SessionLink::on_alarm() {
         address_of(server_));
   if (closed_) return link_.close();
   alarm_at_ = never;
+  if (progress_ == Progress::yielding) return begin_handshake();
+  if (progress_ == Progress::dialling && server_.timeouts) {
+    server_.timeouts->timed_out();
+    link_.close();
+    return retry_later(retry_.failed(no_answer), Culprit::path);
+  }
   if (boottime_now() >= give_up_at_) {
     link_.close();
     session_.closed();

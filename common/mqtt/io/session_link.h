@@ -41,6 +41,8 @@ class SessionLink {
  private:
   mqtt::SessionHandlers session_handlers();
   void dial();
+  void dialled();
+  void begin_handshake();
   std::size_t receive(Bytes bytes);
   void check_session();
   void lost(const std::string& reason);
@@ -55,7 +57,7 @@ class SessionLink {
   ConnectProbe probe_;
   MqttRetry retry_;
   Instant alarm_at_ = never, give_up_at_ = never, extended_deadline_{};
-  enum class Progress : std::uint8_t { dialling, reached, subscribed } progress_ = Progress::dialling;
+  enum class Progress : std::uint8_t { dialling, yielding, reached, subscribed } progress_ = Progress::dialling;
   std::string shortfall_;  // as it was logged last
   bool closed_ = false, leaving_ = false;
 };

@@ -117,6 +117,34 @@ TEST_F(SessionLinkTest, InALargeCrowdTheHandshakeOutlastsItsUsualTimeout) {
   EXPECT_EQ(outcome, "subscribed");
 }
 
+using PahoClientTest = MqttClientTest<MqttClient>;
+
+// Its turn would come long after the guard of run().
+TEST_F(PahoClientTest, AClientInAHurryDoesNotWaitForItsTurn) {
+  const std::string id = "one";
+  Mosquitto server;
+  LoopMqttClient first(loop_, options_for(server, "first"), {});  // it retries at once until the server listens
+  first.start();
+  while (!first.connected()) loop_.run_one();
+  MqttOptions options = options_for(server, id);
+  options.relayed = true;
+  options.reconnect_spread = [] { return seconds(1'000'000'000); };
+  std::unique_ptr<MqttClient> client;
+  auto twin = std::make_unique<LoopMqttClient>(loop_, options_for(server, id), MqttHandlers{});
+  int sessions = 0;
+  MqttHandlers handlers;
+  handlers.connected = [&] { ++sessions == 1 ? twin->start() : loop_.stop(); };
+  handlers.disconnected = [&](const std::string&) {  // The server has ended the session in favour of the twin.
+    twin.reset();
+    client->hurry();
+  };
+  client = std::make_unique<MqttClient>(loop_, options, handlers);
+  client->start();
+  run();
+  EXPECT_EQ(sessions, 2);
+  EXPECT_GT(client->crowded_until(), Instant{});
+}
+
 TYPED_TEST(MqttClientTest, TellsOfARefusedPublish) {
   Mosquitto server("acl_file FOLDER/acl\n");
   std::unique_ptr<TypeParam> client;
