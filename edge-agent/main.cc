@@ -145,6 +145,7 @@ class AgentProcess {
     const std::string& version = program_.version.number;
     driver_ =
         std::make_unique<Driver>(core, std::move(opened->persisted), io::random_seed(), opened->lost, version, ports);
+    driver_->restore_dangers(input_rows);
     board_ = std::make_unique<StatusBoard>(config_.id, version, *driver_, *log_, *uplink_);
     if (medium == Medium::memory || medium == Medium::memory_overlay) board_->show_data_in_memory(config_.data);
     open_inputs(std::move(plan->inputs), input_rows);

@@ -96,6 +96,7 @@ void MqttUplink::session_began() {
   const std::size_t announced = std::max(link_.limits().packet_bytes_max, 2 * publish_overhead_max);
   payload_bytes_max_ = static_cast<std::int32_t>(std::min(announced - publish_overhead_max, guess_.begin_session()));
   connected_at_ = io::boottime_now();
+  ask_again_at_ = connected_at_ + link_.round_trip();
   return_.connected(connected_at_);
   watch_.connected(connected_at_);
   update_link();
@@ -221,15 +222,27 @@ void MqttUplink::list_came(uplink::TopicList list) {
   watch_.listed(list_came_at_);
   if (return_.returns()) driver_->crowded(spread_);
   const Duration held = return_.hold(list_came_at_, spread_);
-  held_list_.reset();
-  if (held == Duration{0}) return driver_->listed(list);
   held_list_ = std::move(list);
+  if (held == Duration{0} || link_.has_danger()) return return_begins();
   turn_.wake_at(list_came_at_ + held);
+}
+
+void MqttUplink::set_danger(std::optional<Instant> raised_at) {
+  link_.set_danger(raised_at);
+  if (raised_at && held_list_) turn_.wake_at(io::boottime_now());
+}
+
+// A site with a danger may be back before the gateway, which then misses its question. Each pause is twice the last.
+void MqttUplink::ask_again(Instant now) {
+  if (!link_.has_danger() || !return_.returns() || now < ask_again_at_ + link_.round_trip()) return;
+  ask_again_at_ = now + (now - connected_at_);
+  driver_->publish_heartbeat();
 }
 
 void MqttUplink::return_begins() {
   auto list = std::exchange(held_list_, std::nullopt);
   if (!list) return;
+  return_.skip();
   list->gateway_time = list->gateway_time + (io::boottime_now() - list_came_at_);
   driver_->listed(*list);
 }
@@ -272,7 +285,10 @@ void MqttUplink::check_server() {
     send_test();
     if (test_ticket_ != 0) watch_.sent(now, test_ticket_, test_payload.size(), "");
   }
-  if (watch_.gives_up(now, link_.servers())) {
+  ask_again(now);
+  // A server that takes our bytes while its fleet returns is only busy, and a new connection would add to its work.
+  const bool busy = now < link_.crowded_until() && transfer.waiting == 0;
+  if (!busy && watch_.gives_up(now, link_.servers())) {
     const auto found = watch_.stall(now);
     return redial(why, found && found->silent ? io::Culprit::path : io::Culprit::server);
   }

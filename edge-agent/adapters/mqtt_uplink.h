@@ -29,6 +29,7 @@ class MqttUplink : public Uplink {
                                 bool retain) override;
   Result<std::uint64_t> announce(const std::string& topic, Bytes payload, const uplink::Properties& properties,
                                  bool retain) override;
+  void set_danger(std::optional<Instant> raised_at) override;
   // The state topic says that the agent has stopped, unless offline is its last word already. A will is for those
   // who could not.
   void say_goodbye();
@@ -60,6 +61,7 @@ class MqttUplink : public Uplink {
   void say_offline(const uplink::Properties& properties);
   void redial(const std::string& why, io::Culprit culprit);
   void check_server();
+  void ask_again(Instant now);
   std::string stall(Instant now) const;
   void list_came(uplink::TopicList list);
   void return_begins();
@@ -84,7 +86,7 @@ class MqttUplink : public Uplink {
   std::uint64_t test_ticket_ = 0;
   bool awaits_test_ = false;
   int tests_cut_off_ = 0;  // in a row: some servers refuse a publish by closing the connection
-  Instant connected_at_{}, list_came_at_{};
+  Instant connected_at_{}, list_came_at_{}, ask_again_at_{};
   Duration spread_{0};  // of the latest list of topics
   ReturnTurn return_;
   std::optional<uplink::TopicList> held_list_;  // until this agent's turn

@@ -30,6 +30,8 @@ class ReturnTurn {
     }
     return std::max(turn_ - now, Duration{0});
   }
+  // Ends the present wait.
+  void skip() { turn_ = {}; }
 
  private:
   Instant lost_at_{}, turn_{};

@@ -28,15 +28,18 @@ ServerLink::ServerLink(io::Loop& loop, io::MqttOptions options, ServerRing ring,
       filters_(std::move(filters)),
       handlers_(std::move(handlers)),
       chance_(std::random_device{}()),
+      pace_(std::random_device{}()),
       resolver_(loop),
       next_(loop, [this] { connect_next(); }),
-      again_(loop, [this] { connect(); }) {}
+      again_(loop, [this] { connect(); }),
+      hurry_(loop, [this] { hurry(); }) {}
 
 // Only the first connection waits for DNS; later ones use the addresses that are known by then. A proxy resolves names
 // itself, and the site may not be able to.
 void ServerLink::resolve() {
   if (lookups_ > 0) return;
   if (address_.empty()) next_.wake_at(io::boottime_now() + first_lookup_timeout);
+  resolved_at_ = io::boottime_now();
   lookups_ = ring_.names().size();
   for (std::size_t i = 0; i < ring_.names().size(); ++i) {
     const auto resolved = [this, i](std::vector<std::string> addresses) {
@@ -56,8 +59,20 @@ bool ServerLink::use(ServerRing ring) {
   return true;
 }
 
+void ServerLink::set_danger(std::optional<Instant> raised_at) {
+  if (std::exchange(danger_, raised_at) != raised_at) plan_hurry();
+}
+
+void ServerLink::plan_hurry() { hurry_.wake_at(danger_ ? pace_.next_attempt(*danger_) : never); }
+
+void ServerLink::hurry() {
+  if (connected_ || !client_) return;
+  left_ ? connect_next() : client_->hurry();
+}
+
 void ServerLink::connect_next() {
   awaits_turn_ = false;
+  next_.wake_at(never);
   again_.wake_at(never);
   server_ = ring_.next();
   connect();
@@ -130,6 +145,10 @@ void ServerLink::failed(const std::string& reason, io::Culprit culprit) {
   const Instant now = io::boottime_now();
   const bool lasted = std::exchange(connected_, false) && now - connected_at_ >= lasting_session;
   if (lasted) failures_ = 0;
+  using Reached = DangerPace::Reached;
+  const Reached reached = client_->reached_server() ? Reached::handshake : Reached::nothing;
+  pace_.ended(now, lasted ? Reached::lasting_session : reached);
+  plan_hurry();
   server_failed_ = server_failed_ || culprit == io::Culprit::server;
   choose_segments(now);
   left_ = !client_retries_ || ring_.size() > 1;
@@ -139,7 +158,7 @@ void ServerLink::failed(const std::string& reason, io::Culprit culprit) {
     awaits_turn_ = lasted && pause > same_server_pause;
   }
   if (awaits_turn_ && !server_failed_) again_.wake_at(now + Duration{chance_.between(0, same_server_pause.value())});
-  resolve();
+  if (!danger_ || now - resolved_at_ >= options_.backoff_max) resolve();  // A look-up costs more than an attempt.
   handlers_.disconnected(reason);
 }
 

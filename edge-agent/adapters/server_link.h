@@ -11,6 +11,7 @@
 #include "common/mqtt/io/mqtt_retry.h"
 #include "common/net/loopback_relay.h"
 #include "common/net/resolver.h"
+#include "edge-agent/agent/danger_pace.h"
 #include "edge-agent/agent/server_ring.h"
 
 namespace edgelog::agent {
@@ -25,6 +26,9 @@ class ServerLink {
   void move_on(const std::string& reason, io::Culprit culprit);
   // Other servers for the next connection. False during a DNS lookup: call it again later.
   bool use(ServerRing ring);
+  // As in Uplink. While there is one, no attempt waits for its turn.
+  void set_danger(std::optional<Instant> raised_at);
+  bool has_danger() const { return danger_.has_value(); }
 
   // Changes the filters of this and all later connections.
   void subscribe(const std::string& filter);
@@ -36,9 +40,10 @@ class ServerLink {
   // At QoS 0, without `published`. Nothing where that is not possible: use publish() then.
   std::optional<std::uint64_t> publish_unconfirmed(const std::string& topic, Bytes payload,
                                                    const io::UserProperties& properties, bool retain = false);
-  // These four are of the present connection, and need one.
+  // These five are of the present connection, and need one.
   const mqtt::ServerLimits& limits() const { return client_->limits(); }
   io::Transfer transfer() const { return client_->transfer(); }
+  Instant crowded_until() const { return client_->crowded_until(); }
   void discard_unsent() { client_->discard_unsent(); }
   bool needs_smaller_packets() const { return segments_.is_hopeless(client_->path_signs()); }
   // A sentence if the path is known to drop large packets; else empty.
@@ -54,6 +59,8 @@ class ServerLink {
   void connect();
   io::MqttHandlers client_handlers();
   void failed(const std::string& reason, io::Culprit culprit);
+  void plan_hurry();
+  void hurry();
   void choose_segments(Instant now);
   Duration next_pause();
 
@@ -65,12 +72,15 @@ class ServerLink {
   const std::shared_ptr<io::HandshakeTimeouts> timeouts_ = std::make_shared<io::HandshakeTimeouts>();
   io::SegmentSize segments_;
   Prng chance_;
+  DangerPace pace_;
+  std::optional<Instant> danger_;
   io::Resolver resolver_;
   io::Alarm next_, again_;  // for the next server, and for the present one
+  io::Alarm hurry_;
   ServerAddress server_;
   std::size_t lookups_ = 0;   // under way
   std::size_t failures_ = 0;  // since the last session that lasted
-  Instant connected_at_{};
+  Instant connected_at_{}, resolved_at_{};
   bool connected_ = false;
   bool server_failed_ = false;   // since the last session, and not only the path to it
   bool awaits_turn_ = false;     // next_ is set; until then the present server may be tried again

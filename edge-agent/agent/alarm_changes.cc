@@ -2,11 +2,10 @@
 
 #include <algorithm>
 #include <array>
-#include <string>
 #include <utility>
 
 #include "common/base/hash.h"
-#include "common/fleet/alarm_kinds.h"
+#include "common/fleet/dangers.h"
 
 namespace edgelog::agent {
 namespace {
@@ -14,25 +13,56 @@ namespace {
 constexpr std::size_t alarm_fields_max = 10'000;
 constexpr std::size_t possible_ends_max = 500;  // Each takes one event's room from the reserve.
 
-std::string lower_case_letters(std::string_view name) {
-  std::string letters;
-  for (const char c : name)
-    if (const char lower = static_cast<char>(c | 0x20); lower >= 'a' && lower <= 'z') letters += lower;
-  return letters;
+// Takes the next letter off a name, which a quote may end, and returns it in lower case; 0 if there is none.
+char take_letter(std::string_view& name) {
+  while (!name.empty() && name.front() != '"') {
+    const char lower = static_cast<char>(name.front() | 0x20);
+    name.remove_prefix(1);
+    if (lower >= 'a' && lower <= 'z') return lower;
+  }
+  return 0;
 }
 
-// In any spelling, and with a channel's number: "waterLeak", "smoke_2".
-bool is_alarm_field(std::string_view name) {
-  const std::string letters = lower_case_letters(name);
-  return std::ranges::any_of(alarm_kinds, [&](const AlarmKind& kind) {
-    return letters.starts_with(kind.field.front()) && letters == lower_case_letters(kind.field);
-  });
+bool has_same_letters(std::string_view one, std::string_view other) {
+  for (char letter = take_letter(one); letter == take_letter(other); letter = take_letter(one))
+    if (letter == 0) return true;
+  return false;
+}
+
+// In any spelling, and with a channel's number: "waterLeak", "smoke_2". Null: the name is no alarm's.
+const AlarmKind* alarm_named(std::string_view name) {
+  const char first = take_letter(name);
+  for (const AlarmKind& kind : alarm_kinds)
+    if (kind.field.front() == first && has_same_letters(name, kind.field.substr(1))) return &kind;
+  return nullptr;
+}
+
+bool is_danger_name(std::string_view name) {
+  const AlarmKind* const kind = alarm_named(name);
+  return kind != nullptr && is_danger(*kind);
+}
+
+// Whether any of its strings might be the name of a danger.
+bool mentions_danger(std::string_view json) {
+  for (std::size_t quote = json.find('"'); quote != std::string_view::npos; quote = json.find('"', quote + 1))
+    if (is_danger_name(json.substr(quote + 1))) return true;
+  return false;
+}
+
+bool says_off(const json::Value& value) { return value.text == "false" || value.text == "0"; }
+
+bool is_alarm_event(const json::Field& field) {
+  return field.name == "event" && std::ranges::count(alarm_events, field.value.text) > 0;
 }
 
 // A gas meter's readings have an alarm's name.
 bool is_amount(const json::Value& value) {
   const bool number = !value.text.empty() && value.text.find_first_not_of("0123456789.-+eE") == std::string_view::npos;
   return number && value.text != "0" && value.text != "1";
+}
+
+bool is_alarm_field(const json::Field& field) {
+  return field.value.kind != json::Kind::nested && alarm_named(field.name) != nullptr && !is_amount(field.value);
 }
 
 }  // namespace
@@ -42,15 +72,33 @@ bool tells_of_door(std::string_view value) {
   return std::ranges::any_of(fields, [&](const char* field) { return value.find(field) != std::string_view::npos; });
 }
 
-bool AlarmChanges::read(std::string_view key, std::string_view value, Question question) {
+bool AlarmChanges::parse(std::string_view value) {
   fields_.clear();
   reader_.clear(value.size(), 1);
-  if (!reader_.read(value, fields_)) return false;
+  return static_cast<bool>(reader_.read(value, fields_));
+}
+
+bool AlarmChanges::begins_danger(std::string_view key, std::string_view value) {
+  if (!mentions_danger(value) || !parse(value)) return false;
+  const bool pulse = std::ranges::any_of(
+      fields_, [](const json::Field& field) { return says_momentary(field.name, field.value.text); });
+  bool begins = false;
+  for (const json::Field& field : fields_) {
+    if (is_alarm_event(field) && is_danger_name(field.value.text)) begins = true;
+    if (!is_alarm_field(field) || !is_danger_name(field.name)) continue;
+    const bool is_news = changes(key, field, Question::stored) || pulse;
+    if (is_news && !says_off(field.value)) begins = true;
+  }
+  return begins;
+}
+
+bool AlarmChanges::read(std::string_view key, std::string_view value, Question question) {
+  if (!parse(value)) return false;
   bool changed = false, has_alarm_field = false, pulse = false;
   for (const json::Field& field : fields_) {
-    if (field.name == "event" && std::ranges::count(alarm_events, field.value.text) > 0) changed = true;
+    if (is_alarm_event(field)) changed = true;
     pulse = pulse || says_momentary(field.name, field.value.text);
-    if (field.value.kind == json::Kind::nested || !is_alarm_field(field.name) || is_amount(field.value)) continue;
+    if (!is_alarm_field(field)) continue;
     has_alarm_field = true;
     if (changes(key, field, question)) changed = true;
   }
@@ -60,7 +108,7 @@ bool AlarmChanges::read(std::string_view key, std::string_view value, Question q
 bool AlarmChanges::changes(std::string_view key, const json::Field& field, Question question) {
   if (field.value.kind == json::Kind::null) return false;
   const std::uint64_t name = 31 * fnv1a(key) + fnv1a(field.name), value = fnv1a(field.value.text);
-  const bool is_false = field.value.text == "false" || field.value.text == "0";
+  const bool is_false = says_off(field.value);
   const bool is_new = seen_.size() < possible_ends_max && !seen_.contains(name);
   if (question == Question::possible && is_new) return true;
   if (question != Question::stored) return not_false_.contains(name) ? not_false_.at(name) != value : !is_false;

@@ -22,9 +22,12 @@ class AlarmChanges {
   bool would_change(std::string_view key, std::string_view value) { return read(key, value, Question::certain); }
   // Here a field's first `false` counts too: it may end an alarm that began before this object saw any event.
   bool may_change(std::string_view key, std::string_view value) { return read(key, value, Question::possible); }
+  // In place of changes(), for an object that follows only dangers. It parses no event that names none.
+  bool begins_danger(std::string_view key, std::string_view value);
 
  private:
   enum class Question : std::uint8_t { stored, certain, possible };
+  bool parse(std::string_view value);
   bool read(std::string_view key, std::string_view value, Question question);
   bool changes(std::string_view key, const json::Field& field, Question question);
 

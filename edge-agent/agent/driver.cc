@@ -96,6 +96,7 @@ Taking Driver::take(Taken& message, std::span<const Content> contents) {
                  contents[i].headers);
     run.last_time = given.timestamp;
     run.next = run.next + 1;
+    note_danger(given, contents[i]);
   }
   if (follows_alarms_) note_urgency(message, contents);
   return taking;
@@ -302,6 +303,7 @@ void Driver::report_drops() {
 
 void Driver::tend() {
   report_drops();
+  review_dangers();
   ports_.log.tend();
   tell_usage();
   settle();

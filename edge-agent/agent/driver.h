@@ -15,6 +15,7 @@
 #include "common/uplink/download.h"
 #include "edge-agent/agent/alarm_changes.h"
 #include "edge-agent/agent/heartbeat.h"
+#include "edge-agent/agent/held_dangers.h"
 #include "edge-agent/agent/last_run.h"
 #include "edge-agent/agent/link_meter.h"
 #include "edge-agent/agent/link_shortfall.h"
@@ -50,6 +51,9 @@ class Driver {
   Driver(const Config& config, Persisted persisted, std::uint64_t seed, bool log_lost, std::string version,
          DriverPorts ports);
   ~Driver();
+
+  // Tells the uplink of the dangers that an earlier run has left undelivered.
+  void restore_dangers(const InputRows& rows);
 
   // `name` as in SourceName::input; the input outlives the driver or is removed.
   void add_input(std::string name, Inlet& input);
@@ -167,6 +171,9 @@ class Driver {
   void classify(Taken& message, std::span<const Content> contents);
   void note_sender(std::string_view input, std::string_view sender);
   void note_urgency(const Taken& message, std::span<const Content> contents);
+  void note_danger(const Assigned& given, const Content& content);
+  void review_dangers();
+  Rank rank_of(StreamId stream) const;
   void hand_in(CommitWork work);
   Outcome note_wait(Outcome outcome);
   void committed(CommitDone done);
@@ -217,6 +224,7 @@ class Driver {
   bool settling_ = false;
   WaitingSenders senders_;
   bool sender_waits_ = false;  // since the last settle()
+  HeldDangers dangers_;
   AlarmChanges alarms_;
   bool follows_alarms_ = config_.flash;  // That reads each event again, so a disk begins only once room was short.
   Proxied proxied_ = Proxied::no;

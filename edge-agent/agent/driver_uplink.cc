@@ -79,8 +79,38 @@ void Driver::perform(const PublishLook& effect) {
   queue_.add({effect.publish, effect.topic, std::nullopt, uplink::encode(effect.request)});
 }
 
+void Driver::restore_dangers(const InputRows& rows) {
+  dangers_.restore(now().now, rows);
+  review_dangers();
+}
+
+void Driver::note_danger(const Assigned& given, const Content& content) {
+  if (!dangers_.is_new(content.key, content.value)) return;
+  dangers_.add(now().now, given.stream, given.index);
+  core_.keep_notes(dangers_.notes());
+  ports_.uplink.set_danger(dangers_.raised_at());
+}
+
+void Driver::review_dangers() {
+  if (!dangers_.raised_at()) return;
+  const std::vector<StreamStatus> all = core_.status();
+  dangers_.keep_only([&](StreamId stream, EventIndex index) {
+    return std::ranges::any_of(all, [&](const StreamStatus& one) {
+      return one.state.oldest <= index && index < one.state.newest && core_.stream(one.state.topic) == stream;
+    });
+  });
+  ports_.uplink.set_danger(dangers_.raised_at());
+}
+
+// Not above doors and alarms, which would then wait for all that is in front of the danger.
+Rank Driver::rank_of(StreamId stream) const {
+  Rank rank = core_.rank(stream);
+  if (dangers_.holds(stream)) rank.urgency = safety_urgency;
+  return rank;
+}
+
 SendQueue::Ports Driver::queue_ports() {
-  return {[this](StreamId stream) { return core_.rank(stream); },
+  return {[this](StreamId stream) { return rank_of(stream); },
           [this](const BatchRow& row) { return core_.is_wanted(now(), row); }, [this] { return budget(); },
           [this](const std::string& topic, Bytes payload, std::optional<PartitionIndex> partition) {
             return publish(topic, payload, partition);
@@ -189,6 +219,7 @@ bool Driver::uplink_message(Bytes payload) {
   if (uplink::Answers answers; uplink::decode(payload, answers)) {
     core_.step(ports_.clock(), answers, effects_);
     if (ports_.acknowledged && !answers.batches.empty()) ports_.acknowledged(core_.acknowledgements());
+    review_dangers();
     settle();
   } else if (uplink::SiteList own; uplink::decode(payload, own)) {
     if (question_answered(own)) listed(uplink::as_topic_list(own));

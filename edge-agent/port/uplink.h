@@ -7,6 +7,7 @@
 
 #include "common/base/bytes.h"
 #include "common/base/result.h"
+#include "common/base/time.h"
 #include "common/uplink/site_list.h"
 
 namespace edgelog::agent {
@@ -26,6 +27,9 @@ class Uplink {
                                          bool retain) {
     return publish(topic, payload, std::nullopt, retain);
   }
+  // When the newest danger began that the log has not acknowledged; nothing: there is none. It must not call the
+  // driver.
+  virtual void set_danger(std::optional<Instant>) {}
 };
 
 }  // namespace edgelog::agent

@@ -2,6 +2,8 @@
 
 #include <algorithm>
 
+#include "common/fleet/dangers.h"
+
 namespace edgelog::ops {
 namespace kind_table {
 namespace {
@@ -28,6 +30,10 @@ constexpr AlarmRow alarms[] = {
     {"Open for more than ...", today, "", "Have the door closed."},
     {"Any other limit, rule or query", today, "", "Have somebody check the device or room."},
 };
+
+static_assert(std::ranges::all_of(alarm_kinds, [](const AlarmKind& kind) {
+  return is_danger(kind) == (std::ranges::find(alarms, kind.title, &AlarmRow::title)->alert_class == danger);
+}), "agents must know the same dangers");
 
 constexpr FaultRow faults[] = {
     {"log_down", today, critical, "The log does not answer", "", "",

@@ -76,6 +76,8 @@ class MemoryUplink : public Uplink {
     sent.push_back({topic, Buffer(payload.begin(), payload.end()), partition});
     return ++tickets;
   }
+  void set_danger(std::optional<Instant> raised_at) override { danger = raised_at; }
+  std::optional<Instant> danger;
   bool up = true;
   std::vector<Sent> sent;
   std::uint64_t tickets = 0;
@@ -115,6 +117,7 @@ struct Bench {
         config, std::move(*rows), seed, false, "test",
         DriverPorts{*log, uplink, [this] { return moment; }, [this](Instant at) { wake_at = at; },
                     [this](const std::vector<Acknowledgement>& all) { acknowledgements = all; }});
+    driver->restore_dangers(input_rows);
     driver->add_input("site", inlet);
     const bool is_text = mapping.find('\n') != std::string::npos;
     if (is_text) std::ofstream(folder + "/mapping.toml") << "mapping = 1\nname = 'test'\n" << mapping;

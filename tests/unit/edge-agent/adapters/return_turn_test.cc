@@ -27,6 +27,16 @@ TEST(ReturnTurn, SitesThatWereAwayForLongBeginAtDifferentTimes) {
   EXPECT_EQ(turns.size(), 20U);
 }
 
+TEST(ReturnTurn, ASkippedTurnHoldsNoLaterList) {
+  ReturnTurn turn(1);
+  const Instant back = lost + seconds(3600);
+  turn.lost(lost);
+  turn.connected(back);
+  ASSERT_GT(turn.hold(back, seconds(30)), Duration{0});
+  turn.skip();
+  EXPECT_EQ(turn.hold(back, seconds(30)), Duration{0});
+}
+
 TEST(ReturnTurn, AShortAbsenceOrAFleetOfOneHoldsNothingUp) {
   ReturnTurn turn(1);
   turn.lost(lost);
