@@ -8,6 +8,18 @@ processes on the machine do not change.
 
 In `tls`, Mosquitto is the limit. It needs an open file for each site and has one thread, which TLS handshakes keep busy while
 the sites return, so more cores carry few more sites. The sites fill a small machine, and their delay then varies widely.
+
+`tls` then kills Mosquitto three times, leaves it down for 5 s, and gives medians. Times count from when its port is open again:
+
+- `back_s`: until each synthetic site has its topics from the gateway, and each real agent is connected.
+- `handshakes_s`: Mosquitto's processor time, in user space and kernel, while the sites connect for the first time, twenty at
+  a time and without events. It covers TLS, login, subscription and the first heartbeat with its answer, and no failed attempt.
+  It is scaled up for the real agents, which connect earlier. `back_to_handshakes` is the ratio of the two.
+- `smoke_s`: until a consumer has the smoke of five real agents, the slowest of them. They get it halfway through the outage, in
+  a stream that has no priority.
+- `later_smoke_s`: the same for five others that get theirs 5 s after the server is back, counted from then.
+- `mosquitto_cpu_s` and `sites_cpu_s`: what the return cost the server and the synthetic sites, events included. The sites share
+  one thread, so they bound `back_s` where their figure is the larger.
 """
 
 import contextlib
@@ -17,22 +29,25 @@ import os
 import re
 import resource
 import signal
+import statistics
 import subprocess
 import sys
 import time
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
-from procs import Process, Trouble, ready, say, wait_until
+from procs import Process, Trouble, port_answers, ready, say, wait_until
 
 from tests.bench.fairness import fair
 from tests.bench.far import FarLink
-from tests.bench.real_agents import RealAgents
+from tests.bench.real_agents import SMOKE_TOPIC, RealAgents, SmokeWatch
 from tests.enrol.enrolled_server import EnrolledServer
 
 TICKS = os.sysconf('SC_CLK_TCK')
 EVENT_INTERVALS = {'quiet': 60, 'busy': 1}  # seconds; a quiet site has about as many events as the recorded house
-RETURN_GOALS = {'quiet': 60, 'busy': 120}  # seconds
+KILLS = 3
+DOWN_SECONDS, LATER_SMOKE_SECONDS, REST_SECONDS = 5, 5, 5
+SMOKING_SITES = 5
 
 
 def cpu_seconds(pid):
@@ -215,23 +230,58 @@ def check_room_for(count: int) -> None:
         raise Trouble(f'{count} sites need more open files than {files}: raise the hard limit (`ulimit -Hn`)')
 
 
+def next_phase(sites: subprocess.Popen[str]) -> dict[str, int]:
+    if not (line := sites.stdout.readline()):
+        raise Trouble('edgelog-sites has ended early')
+    return json.loads(line)
+
+
+def boottime() -> float:
+    return time.clock_gettime(time.CLOCK_BOOTTIME)
+
+
+def kill_and_return(
+    server: EnrolledServer, sites: subprocess.Popen[str], real: RealAgents, watch: SmokeWatch
+) -> dict[str, float]:
+    os.kill(server.mosquitto_pid(), signal.SIGKILL)
+    server.mosquitto.child.wait()
+    time.sleep(DOWN_SECONDS / 2)
+    smoke = real.raise_smoke(SMOKING_SITES)
+    time.sleep(DOWN_SECONDS / 2)
+    sites_spent = cpu_seconds(sites.pid)
+    server.mosquitto.start()
+    while not port_answers(server.gateway_port):  # Mosquitto opens both ports together
+        server.mosquitto.must_run()
+        time.sleep(0.01)
+    opened, opened_wall = boottime(), time.time()
+    time.sleep(LATER_SMOKE_SECONDS)
+    later, later_smoke = time.time(), real.raise_smoke(SMOKING_SITES)
+    phase = next_phase(sites)
+    spent = {'mosquitto_cpu_s': cpu_seconds(server.mosquitto_pid()), 'sites_cpu_s': cpu_seconds(sites.pid) - sites_spent}
+    figures = {
+        'back_s': max(phase.pop('back_at_ms') / 1000 - opened, real.connected_since(opened_wall) - opened_wall),
+        'caught_up_s': phase.pop('caught_up_at_ms') / 1000 - opened,
+        **spent,
+    }
+    if real.agents:
+        figures['smoke_s'] = watch.arrival_of(smoke) - opened_wall
+        figures['later_smoke_s'] = watch.arrival_of(later_smoke) - later
+    return {**{name: round(value, 1) for name, value in figures.items()}, **phase}
+
+
 def drive_sites(
     bench, server: EnrolledServer, broker: Process, sites: subprocess.Popen[str], real: RealAgents, *, pace: str
-) -> dict[str, int]:
-    """Follows the phases of edgelog-sites, and gives the figures of the last."""
+) -> dict[str, float]:
+    """Follows the phases of edgelog-sites, which has just started, and gives the figures of the returns."""
     count = site_count(bench)
-
-    def phase() -> dict[str, int]:
-        if not (line := sites.stdout.readline()):
-            raise Trouble('edgelog-sites has ended early')
-        return json.loads(line)
-
-    phase()
-    real.begin(EVENT_INTERVALS[pace])
-    say('  all are connected, and send')
     pids = {'mosquitto': server.mosquitto_pid(), 'gateway': server.gateway.pid, 'broker': broker.pid, 'sites': sites.pid}
+    idle = cpu_seconds(pids['mosquitto'])
+    connected = next_phase(sites)['connected']
+    handshakes = (cpu_seconds(pids['mosquitto']) - idle) * count / connected
+    real.begin(EVENT_INTERVALS[pace])
+    say(f'  all are connected, and send; their handshakes took Mosquitto {handshakes:.1f} s')
     began, before = time.monotonic(), {name: cpu_seconds(pid) for name, pid in pids.items()}
-    steady = phase()
+    steady = next_phase(sites)
     took = time.monotonic() - began
     cores = {f'{name}_cores': round((cpu_seconds(pid) - before[name]) / took, 2) for name, pid in pids.items()}
     bench.note(
@@ -244,18 +294,25 @@ def drive_sites(
         real_agents=len(real.agents),
         their_largest_backlog=real.largest_backlog(),
     )
-    say('  Mosquitto is killed, and starts again')
-    os.kill(pids['mosquitto'], signal.SIGKILL)
-    server.mosquitto.child.wait()
-    server.mosquitto.start()
-    last = phase()
+    returns = []
+    with contextlib.closing(SmokeWatch(f'127.0.0.1:{bench.args.base_port}')) as watch:
+        for kill in range(KILLS):
+            time.sleep(REST_SECONDS if kill else 0)
+            say(f'  Mosquitto is killed, {kill + 1} of {KILLS}')
+            returns.append(kill_and_return(server, sites, real, watch))
+            say('    ' + ', '.join(f'{name} {value}' for name, value in returns[-1].items()))
     real.drain()
-    return {**last, 'made': last['made'] + real.made, 'mosquitto_cpu_s': round(cpu_seconds(server.mosquitto_pid()), 1)}
+    medians = {name: statistics.median(one[name] for one in returns) for name in returns[0]}
+    return {
+        'back_to_handshakes': round(medians['back_s'] / handshakes, 2),
+        'handshakes_s': round(handshakes, 1),
+        **medians,
+        'made': returns[-1]['made'] + real.made,
+    }
 
 
 def tls(bench) -> None:
-    for pace in ['quiet'] if bench.args.quiet else EVENT_INTERVALS:
-        tls_at(bench, pace)
+    tls_at(bench, 'quiet' if bench.args.quiet else 'busy')
 
 
 def tls_at(bench, pace: str) -> None:
@@ -276,7 +333,8 @@ def tls_at(bench, pace: str) -> None:
         [bench.bin / 'edgelog-broker', '--data', data / 'broker', '--listen', brokers, '--admin', admin],
         data / 'broker.log',
     ).start()
-    server = EnrolledServer(bench.bin, data, port + 10, brokers, gateway_flags=['--topics', f'events:{partitions}'])
+    topics = f'events:{partitions},{SMOKE_TOPIC}:1'
+    server = EnrolledServer(bench.bin, data, port + 10, brokers, gateway_flags=['--topics', topics])
     try:
         wait_until(lambda: ready(f'http://{admin}'), 'the broker is ready', 30, [broker])
         enrol_sites(bench, server.set_up('init', '127.0.0.1').start(), count, data / 'sites')
@@ -288,8 +346,9 @@ def tls_at(bench, pace: str) -> None:
             data / 'sites',
             server.mqtt_port,
             count - real_count,
-            20 if bench.args.quick else 60,
+            20 if bench.args.quick else 30,
             EVENT_INTERVALS[pace],
+            KILLS,
         ]
         real = RealAgents(
             bench.bin / 'edgelog-agent',
@@ -306,7 +365,7 @@ def tls_at(bench, pace: str) -> None:
             figures = drive_sites(bench, server, broker, sites, real, pace=pace)
         bench.note(
             f'tls {count} {pace} reconnect',
-            f'back within {RETURN_GOALS[pace]} s, nothing lost or repeated',
+            'back within 1.2 times the handshakes, smoke within 5 s, nothing lost or repeated',
             key_exchange=group,
             **figures,
             **check_log(brokers, partitions, figures['made']),

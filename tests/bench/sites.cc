@@ -4,12 +4,13 @@
 // wait as one batch. Used by tests/bench/gateway.py.
 //
 //   edgelog-sites enrol FOLDER < CODES       writes FOLDER/NAME.pem with key and certificate, and ca.pem
-//   edgelog-sites run FOLDER PORT SITES SECONDS INTERVAL
+//   edgelog-sites run FOLDER PORT SITES SECONDS INTERVAL [KILLS]
 //   edgelog-sites windows FOLDER PORT SITES RATE < SECONDS     RATE events a second from each site; a divisor of 500
 //
 // `run` prints a line of JSON after each phase: all are connected; SECONDS have passed; all are back after the caller
-// has restarted Mosquitto, and every event is answered. `windows` prints one when all are connected, and one after each
-// window, whose length is a line of its input. Between windows, the sites are silent.
+// has restarted Mosquitto, for each of KILLS. The last line waits until every event is answered. Its times are those of
+// CLOCK_BOOTTIME. `windows` prints one when all are connected, and one after each window, whose length is a line of its
+// input. Between windows, the sites are silent.
 #include <fmt/format.h>
 #include <sys/resource.h>
 
@@ -41,12 +42,12 @@ constexpr Duration keep_alive = seconds(150), overdue_after = seconds(5);  // as
 constexpr Duration slot_time = milliseconds(1000 / slots_per_second), phase_timeout = seconds(600);
 
 struct Tally {
+  std::size_t connected = 0;
   std::size_t listed = 0;  // sites that are connected and know the topic
   std::size_t behind = 0;  // sites with unanswered events from before they came back
   std::uint64_t made = 0, answered = 0, sent_again = 0, refused = 0, disconnects = 0;
   std::uint64_t heartbeats = 0;
-  std::uint64_t failures = 0;  // of connections and of attempts
-  Instant first_disconnect = never;
+  std::uint64_t failures = 0;              // of connections and of attempts
   std::vector<std::int64_t> latencies_us;  // of each event, since it was due
 };
 
@@ -64,6 +65,7 @@ class Site {
   }
 
   const std::deque<Instant>& waiting() const { return waiting_; }
+  void learn_fleet_size_from(const Site& other) { spread_ = other.spread_; }
 
   void make_event(Instant due) {
     waiting_.push_back(due);
@@ -130,6 +132,7 @@ class Site {
 
   io::MqttOptions with_crowd(io::MqttOptions options) {
     options.pong_timeout = options.keep_alive = keep_alive;
+    options.timeouts = std::make_shared<io::HandshakeTimeouts>();
     options.reconnect_spread = [this] { return uplink::reconnect_spread(spread_); };
     return options;
   }
@@ -137,6 +140,8 @@ class Site {
   io::MqttHandlers handlers() {
     io::MqttHandlers made;
     made.connected = [this] {
+      connected_ = true;
+      ++tally_.connected;
       std::ignore = client_.publish(uplink::ack_topic(name_), as_bytes("test"));
       pulse_.connected();
       send_heartbeat(io::boottime_now());
@@ -162,12 +167,12 @@ class Site {
 
   void lost() {
     ++tally_.failures;
+    if (std::exchange(connected_, false)) --tally_.connected;
     all_answered_ = false;
     probe_at_ = never;
     if (!std::exchange(partition_, std::nullopt)) return;
     --tally_.listed;
     ++tally_.disconnects;
-    tally_.first_disconnect = std::min(tally_.first_disconnect, io::boottime_now());
     if (std::exchange(back_at_, never) == Instant{0}) ++tally_.behind;
     window_.resend_all();
   }
@@ -234,6 +239,7 @@ class Site {
   std::size_t in_batch_ = 0;
   std::int32_t first_ = 0;
   Duration spread_{0};
+  bool connected_ = false;
   bool all_answered_ = false;  // on this connection, and at least one
   Instant probe_at_ = never;
   Instant back_at_{0};  // 0: it has caught up; never: it is away
@@ -254,13 +260,15 @@ class Sites {
                                     .will = io::MqttWill{uplink::state_topic(name), "offline", true}};
       sites_.emplace_back(loop_, options, static_cast<std::uint32_t>(i + 1), tally_);
       // Not all at once: that comes later. Meanwhile the connected ones must answer.
-      if (!run_until([&] { return tally_.listed + 50 > i; })) return;
+      if (!run_until([&] { return tally_.connected + 20 > i && tally_.listed + 1000 > i; })) return;
     }
   }
 
-  bool run(Duration steady) {
+  bool run(Duration steady, std::int64_t kills) {
     if (!run_until([this] { return tally_.listed == sites_.size(); })) return false;
     report(fmt::format(R"("connected": {})", tally_.listed));
+    // In a real fleet, the next periodic heartbeat tells each site of those that came after it.
+    for (Site& site : sites_) site.learn_fleet_size_from(sites_.back());
     making_ = true;
     next_slot_at_ = io::boottime_now();
     const Instant end = next_slot_at_ + steady;
@@ -268,7 +276,9 @@ class Sites {
     report(fmt::format(R"("events_per_s": {}, "p50_ms": {:.1f}, "p99_ms": {:.1f}, "max_ms": {:.1f}, "disconnects": {})",
                        tally_.answered * 1000 / to_millis(steady), percentile_ms(50), percentile_ms(99),
                        percentile_ms(100), tally_.disconnects));
-    return come_back();
+    for (; kills > 0; --kills)
+      if (!come_back(kills == 1)) return false;
+    return true;
   }
 
   bool run_windows(std::int64_t rate) {
@@ -289,20 +299,20 @@ class Sites {
   }
 
  private:
-  bool come_back() {
-    const std::uint64_t before = tally_.disconnects;
-    tally_.first_disconnect = never;
-    const auto since_outage = [this] { return to_millis(io::boottime_now() - tally_.first_disconnect); };
+  bool come_back(bool last) {
+    const std::uint64_t before = tally_.disconnects, failures_before = tally_.failures;
+    const auto now_ms = [] { return to_millis(io::boottime_now() - Instant{}); };
     if (!run_until([&] { return tally_.disconnects >= before + sites_.size() && tally_.listed == sites_.size(); }))
       return false;
-    const std::int64_t back_ms = since_outage();
+    const std::int64_t back_ms = now_ms();
     if (!run_until([this] { return tally_.behind == 0; })) return false;
-    const std::int64_t caught_up_ms = since_outage();
-    making_ = false;
-    if (!run_until([this] { return tally_.answered == tally_.made; })) return false;
-    report(fmt::format(R"("back_ms": {}, "caught_up_ms": {}, "disconnects": {}, "failed_attempts": {}, "made": {})",
-                       back_ms, caught_up_ms, tally_.disconnects - before, tally_.failures - tally_.disconnects,
-                       tally_.made));
+    const std::int64_t caught_up_ms = now_ms();
+    making_ = !last;
+    if (last && !run_until([this] { return tally_.answered == tally_.made; })) return false;
+    const std::uint64_t disconnects = tally_.disconnects - before;
+    report(
+        fmt::format(R"("back_at_ms": {}, "caught_up_at_ms": {}, "disconnects": {}, "failed_attempts": {}, "made": {})",
+                    back_ms, caught_up_ms, disconnects, tally_.failures - failures_before - disconnects, tally_.made));
     return true;
   }
 
@@ -390,7 +400,7 @@ int main(int argc, char** argv) {
     return status ? 0 : 1;
   }
   const bool windows = argc == 6 && std::string_view(argv[1]) == "windows";
-  if (argc != 7 && !windows)
+  if (argc != 7 && argc != 8 && !windows)
     return std::fputs("edgelog-sites enrol|run|windows ...: see the head of tests/bench/sites.cc\n", stderr), 2;
   rlimit files{};
   ::getrlimit(RLIMIT_NOFILE, &files);
@@ -400,5 +410,5 @@ int main(int argc, char** argv) {
   bench::Sites sites(argv[2], static_cast<std::uint16_t>(number(3)), static_cast<std::size_t>(number(4)),
                      windows ? 1 : std::max(number(6), 1L));
   if (windows) std::_Exit(sites.run_windows(std::clamp(number(5), 1L, bench::slots_per_second)) ? 0 : 1);
-  std::_Exit(sites.run(seconds(number(5))) ? 0 : 1);  // without ten thousand goodbyes
+  std::_Exit(sites.run(seconds(number(5)), argc == 8 ? number(7) : 1) ? 0 : 1);  // without ten thousand goodbyes
 }
