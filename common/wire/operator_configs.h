@@ -1,6 +1,6 @@
 #pragma once
 // Names in a broker's configuration by which the `edgelog` command and the broker exchange what Kafka has no API for
-// (docs/reference/protocol.md). Lists are separated by commas.
+// (docs/internals/wire.md). Lists are separated by commas.
 #include <string_view>
 
 namespace edgelog::wire {

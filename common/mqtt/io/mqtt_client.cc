@@ -470,7 +470,6 @@ struct MqttClient::State : std::enable_shared_from_this<MqttClient::State> {
     phase = Phase::connecting;
     reached_server = true;
     attempted_at = boottime_now();
-    retry.handshake_began(attempted_at);
     crowded_until = retry.server_failed() ? retry.extended_deadline(attempted_at) : Instant{};
     give_up_at = retry.give_up_at(attempted_at + Duration{5 * timeouts->round_trip().value()});
     alarm.wake_at(std::min(handshake_deadline(), give_up_at));

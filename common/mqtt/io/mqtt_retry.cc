@@ -14,7 +14,6 @@ namespace {
 constexpr Duration short_session = seconds(10);
 constexpr std::uint32_t short_sessions_max = 3;
 constexpr Duration large_crowd = seconds(10), timeout_out_of_turn = seconds(3);
-constexpr std::int64_t rounds_per_spread = 3;
 // An urgent client needs a second to find the server back, and another to get its topics from a gateway.
 constexpr Duration head_start_max = milliseconds(2500);
 }  // namespace
@@ -26,7 +25,6 @@ MqttRetry::MqttRetry(const MqttOptions& options)
 void MqttRetry::ready(Instant now) {
   ready_at_ = now;
   unexplained_ = server_failed_ = false;
-  silences_ = 0;
 }
 
 bool MqttRetry::was_short(Instant now) const { return ready_at_ != never && now - ready_at_ < short_session; }
@@ -48,12 +46,8 @@ std::string MqttRetry::failed(const std::string& found) {
 
 Duration MqttRetry::spread() const { return options_.reconnect_spread ? options_.reconnect_spread() : Duration{0}; }
 
-// A server that has failed serves nobody yet, so its clients come faster than the spread allows for. One that cannot
-// keep up sets the pace itself: its listen backlog fills, and the kernel ignores further attempts.
-Duration MqttRetry::round() const { return Duration{spread().value() / rounds_per_spread}; }
-
-// A short round is soon over, so nobody needs a long head start.
-Duration MqttRetry::head_start() const { return server_failed_ ? std::min(round(), head_start_max) : Duration{0}; }
+// A short spread is soon over, so nobody needs a long head start.
+Duration MqttRetry::head_start() const { return server_failed_ ? std::min(spread(), head_start_max) : Duration{0}; }
 
 // If the server's own network was down, all clients come without a turn. Those that leave early spare it the costly
 // half of a handshake that would end too late anyway.
@@ -67,33 +61,17 @@ Instant MqttRetry::extended_deadline(Instant now) const {
   return skipped_spread() ? Instant{} : now + Duration{2 * spread().value()};
 }
 
-// The least pause after a failed attempt, once the server has failed.
-Duration MqttRetry::turn(Instant now, Culprit culprit) {
-  if (culprit == Culprit::path) {
-    if (seconds(++silences_) > spread()) return round();
-    // For about as long as a slow server needs for its clients, silence means a full backlog. The server should not run
-    // out of work before this client is back, so neither the pause nor the timeout grows.
-    failures_ = 0;
-    if (const auto& timeouts = options_.timeouts) timeouts->succeeded(timeouts->round_trip());
-    return Duration{chance_.between(0, round().value() / 10)};
-  }
-  silences_ = 0;
-  // Each client keeps its place in the round, so the server gets the same even rate whenever it comes back. A server
-  // that was too slow to finish a handshake gets a lower one.
-  return handshake_at_ == never ? round() : std::clamp(now - handshake_at_, round(), spread());
-}
-
 Instant MqttRetry::over(Instant now, Culprit culprit) {
   if (ready_at_ != never) {
     short_sessions_ = was_short(now) ? short_sessions_ + 1 : 0;
     if (short_sessions_ < short_sessions_max) failures_ = 0;
     ready_at_ = never;
   }
-  const Duration least = server_failed_ ? turn(now, culprit) : Duration{0};
+  // Each client keeps its place in the round, so the server gets the same even rate whenever it comes back.
+  const Duration least = server_failed_ ? spread() : Duration{0};
   const bool takes_place = !server_failed_ && culprit == Culprit::server;
-  const Duration place{takes_place ? chance_.between(0, round().value()) : 0};
+  const Duration place{takes_place ? chance_.between(0, spread().value()) : 0};
   server_failed_ = server_failed_ || takes_place;
-  handshake_at_ = never;
   const std::int64_t ceiling = backoff_pause(options_.backoff_min, failures_++, options_.backoff_max).value();
   return now + place + std::max(least, Duration{chance_.between(ceiling / 2, ceiling)});
 }

@@ -32,7 +32,6 @@ class MqttRetry {
   // How long an attempt that has its TCP connection waits before the handshake. A server that has just come back is
   // then free for clients with urgent news, which do not wait.
   Duration head_start() const;
-  void handshake_began(Instant now) { handshake_at_ = now; }
   // When to give up an attempt that reached the server at `now`; never: the usual timeout holds.
   Instant give_up_at(Instant now) const;
   // Until when such an attempt outlasts the usual timeout, since it has waited for its turn in a crowd.
@@ -43,14 +42,10 @@ class MqttRetry {
   bool was_short(Instant now) const;
   bool skipped_spread() const { return (failures_ > 0 || options_.skipped_spread) && !server_failed_; }
   Duration spread() const;
-  Duration round() const;
-  Duration turn(Instant now, Culprit culprit);
 
   const MqttOptions& options_;
   Prng chance_;
   Instant ready_at_ = never;          // of the present session
-  Instant handshake_at_ = never;      // of the present attempt
-  std::uint32_t silences_ = 0;        // in a row, after a failure of the server
   std::uint32_t short_sessions_ = 0;  // in a row
   std::uint32_t failures_ = 0;
   bool server_failed_ = false;

@@ -81,7 +81,6 @@ void SessionLink::dialled() {
 void SessionLink::begin_handshake() {
   const Instant now = boottime_now();
   progress_ = Progress::reached;
-  retry_.handshake_began(now);
   give_up_at_ = retry_.give_up_at(now);
   extended_deadline_ = retry_.extended_deadline(now);
   session_.opened(now);

@@ -18,28 +18,28 @@ TEST(MqttRetry, ACrowdSpreadsItsFirstAttemptsEvenlyAndWaitsLongerAfterAFailure) 
   for (int i = 0; i < 10'000; ++i) {
     retry.ready(began);
     const Duration first = retry.over(lost) - lost, second = retry.over(lost) - lost;
-    early += first < seconds(5) ? 1 : 0;
-    ASSERT_LE(first, seconds(21));
-    ASSERT_EQ(second, seconds(20));
+    early += first < seconds(15) ? 1 : 0;
+    ASSERT_LE(std::max(first, second), seconds(61));
+    ASSERT_GE(second, seconds(30));
   }
   EXPECT_NEAR(early, 2500, 500);
 }
 
-TEST(MqttRetry, TenThousandSitesComeEvenlyWithinSixteenSecondsHoweverLongTheServerWasDown) {
+TEST(MqttRetry, TenThousandSitesReturnEvenlyWithinAMinuteHoweverLongTheServerWasDown) {
   const MqttOptions options{.reconnect_spread = [] { return uplink::reconnect_spread(seconds(30)); }};
   MqttRetry retry(options);
   const Instant began{0}, lost = began + seconds(100);
   for (const int down_s : {1, 5, 30, 600}) {
     const Instant back = lost + seconds(down_s);
-    std::map<std::int64_t, int> by_second;
+    std::map<std::int64_t, int> by_five_seconds;
     for (int site = 0; site < 10'000; ++site) {
       retry.ready(began);
       Instant attempt = retry.over(lost);
       while (attempt < back) attempt = retry.over(attempt);
-      ASSERT_LE(attempt - back, seconds(16));
-      ++by_second[to_millis(attempt - back) / 1000];
+      ASSERT_LE(attempt - back, seconds(55));
+      ++by_five_seconds[to_millis(attempt - back) / 5000];
     }
-    for (const auto& [slot, sites] : by_second) EXPECT_LT(sites, 800) << down_s << " s down, slot " << slot;
+    for (const auto& [slot, sites] : by_five_seconds) EXPECT_LT(sites, 1350) << down_s << " s down, slot " << slot;
   }
 }
 
@@ -71,40 +71,15 @@ TEST(MqttRetry, OnlyAFailureOfTheServerMakesItWaitForTheCrowd) {
     retry.over(lost, Culprit::server);
     ASSERT_EQ(retry.give_up_at(lost), never);  // a slow link gets its time
     ASSERT_EQ(retry.head_start(), milliseconds(2500));
+    ASSERT_GE(retry.over(lost, Culprit::path) - lost, seconds(30));  // a server that reboots is silent for a while
   }
 }
 
 TEST(MqttRetry, TenSitesLeaveHardlyAnyHeadStart) {
   const MqttOptions options{.reconnect_spread = [] { return uplink::reconnect_spread(milliseconds(30)); }};
   MqttRetry retry(options);
-  EXPECT_LE(retry.over(Instant{0}) - Instant{0}, milliseconds(215));
-  EXPECT_EQ(retry.head_start(), milliseconds(15));
-}
-
-TEST(MqttRetry, AFullBacklogIsSoonTriedAgainAndAServerThatStaysSilentOnceInARound) {
-  const MqttOptions options{.reconnect_spread = [] { return seconds(48); },
-                            .timeouts = std::make_shared<HandshakeTimeouts>()};
-  MqttRetry retry(options);
-  const Instant now{0};
-  for (int refusal = 0; refusal < 100; ++refusal) retry.over(now);
-  const auto pause_after_silence = [&] {
-    options.timeouts->timed_out();
-    return retry.over(now, Culprit::path) - now;
-  };
-  for (int silence = 0; silence < 48; ++silence) ASSERT_LE(pause_after_silence(), milliseconds(1600));
-  EXPECT_EQ(options.timeouts->dial(), seconds(3));
-  for (int silence = 0; silence < 100; ++silence) ASSERT_EQ(pause_after_silence(), seconds(16));
-  EXPECT_EQ(options.timeouts->dial(), seconds(15));  // The link may have become slow.
-}
-
-TEST(MqttRetry, AServerThatCannotFinishHandshakesGetsTheWholeSpread) {
-  const MqttOptions options{.reconnect_spread = [] { return seconds(60); }};
-  MqttRetry retry(options);
-  const Instant began{0}, timed_out = began + seconds(120);
-  retry.over(began);
-  retry.handshake_began(began);
-  EXPECT_EQ(retry.over(timed_out) - timed_out, seconds(60));
-  EXPECT_EQ(retry.over(timed_out) - timed_out, seconds(20));
+  EXPECT_LE(retry.over(Instant{0}) - Instant{0}, milliseconds(245));
+  EXPECT_EQ(retry.head_start(), milliseconds(45));
 }
 
 }  // namespace
