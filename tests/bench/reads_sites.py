@@ -8,6 +8,7 @@ import argparse
 import json
 import math
 import os
+import resource
 import shutil
 import statistics
 import subprocess
@@ -75,11 +76,11 @@ def timed(work: Callable[[], object], processor_seconds: Callable[[], float]) ->
 
 def seconds_of_children() -> float:
     """Of those that have ended, and of the servers that still run."""
-    seconds = os.times().children_user + os.times().children_system
+    ended = resource.getrusage(resource.RUSAGE_CHILDREN)
+    seconds = ended.ru_utime + ended.ru_stime
     for children in Path('/proc/self/task').glob('*/children'):
         for pid in children.read_text().split():
-            ticks = Path(f'/proc/{pid}/stat').read_text().rpartition(')')[2].split()[11:13]
-            seconds += sum(map(int, ticks)) / os.sysconf('SC_CLK_TCK')
+            seconds += time.clock_gettime(~int(pid) << 3 | 2)  # As clock_getcpuclockid(3); /proc counts in steps of 10 ms.
     return seconds
 
 
