@@ -12,6 +12,7 @@
 #include "cloud-broker/server/handlers/handlers.h"
 #include "cloud-broker/server/handlers/operator_configs.h"
 #include "cloud-broker/server/handlers/shared.h"
+#include "common/wire/digest_states.h"
 #include "common/wire/operator_configs.h"
 
 namespace edgelog::broker {
@@ -150,15 +151,20 @@ void describe_broker(const World& world, const DescribeConfigsRequest::Resource&
   }
 }
 
+std::string_view without_stamp(std::string_view state) {
+  return state.starts_with(wire::offset_digests_state) ? wire::offset_digests_state : state;
+}
+
 // A request gets each state once, since it may look at every partition. `told` has the names so far.
 void describe_states(World& world, const DescribeConfigsRequest::Resource& wanted, WallMillis wall,
                      std::set<std::string_view>& told, DescribeConfigsResponse::Resource& out) {
-  if (!wanted.configuration_keys || out.error_code != ErrorCode::none || wanted.resource_name.empty()) return;
+  if (!wanted.configuration_keys || out.error_code != ErrorCode::none) return;
   // Among other keys they would come without the right that they need.
   const auto is_state = [](const std::string& key) { return key.starts_with(wire::state_prefix); };
   if (!std::ranges::all_of(*wanted.configuration_keys, is_state)) return;
   for (const std::string& name : *wanted.configuration_keys) {
-    if (!told.insert(name).second) continue;
+    if (wanted.resource_name.empty() && name != wire::metadata_digest_state) continue;
+    if (!told.insert(without_stamp(name)).second) continue;
     Entry entry;
     entry.name = name;
     entry.value = operator_state(world, name, wall);

@@ -12,6 +12,7 @@
 #include "cloud-broker/server/client_limits.h"
 #include "cloud-broker/server/handlers/collect.h"
 #include "cloud-broker/server/handlers/shared.h"
+#include "cloud-broker/server/handlers/state_digests.h"
 #include "cloud-broker/server/lake_waits.h"
 #include "cloud-broker/server/removals.h"
 #include "cloud-broker/server/tiering/tier_service.h"
@@ -187,7 +188,7 @@ std::optional<std::string> operator_state(World& world, std::string_view name, W
   if (name == wire::audit_problem_state) return world.trail->problem();
   if (name == wire::audit_erasures_state) return world.trail->erasures();
   if (name == wire::open_port_state) return world.settings.advertised_port != 0 ? "true" : "false";
-  if (name != wire::disk_seconds_state) return std::nullopt;
+  if (name != wire::disk_seconds_state) return digest_state(world, name);
   const auto left = world.store.time_until_full(wall);
   return std::to_string(left ? to_millis(*left) / 1000 : -1);
 }
