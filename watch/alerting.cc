@@ -91,9 +91,13 @@ class Alerting {
     return done && !surveyed.error.empty() ? Error{Code::timeout, surveyed.error} : done;
   }
 
+  Status refresh() {
+    return term_ ? term_->alerts.refresh() : cluster_.retrying([this] { return cluster_.refresh(); });
+  }
+
   Status work(const Board::Surveyed& surveyed) {
     if (!term_ || io::boottime_now() >= metadata_due_) {
-      TRY(cluster_.retrying([this] { return cluster_.refresh(); }));
+      TRY(refresh());
       metadata_due_ = io::boottime_now() + metadata_period;
     }
     if (!term_) {

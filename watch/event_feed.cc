@@ -19,6 +19,9 @@ constexpr std::int64_t history_ms = 21 * 86'400'000LL, history_offsets_max = 1'0
 constexpr Duration read_ahead_after = seconds(1);
 
 bool holds_site_events(const Topic& topic) { return !topic.internal() && !is_dead_letter_topic(topic.name); }
+bool holds_site_events_or_letters(const Topic& topic) {
+  return holds_site_events(topic) || topic.name == "edgelog.dead-letters";
+}
 
 std::string place_text(const EventFeed::Place& place) {
   std::vector<std::string> ahead;
@@ -46,6 +49,15 @@ EventFeed::Place place_after_undelete(EventFeed::Place place, const Topic& topic
 }
 
 }  // namespace
+
+EventFeed::EventFeed(Cluster& cluster, Options options)
+    : cluster_(cluster),
+      options_(std::move(options)),
+      topics_(cluster, {.committed_only = options_.isolation == Reader::Isolation::committed,
+                        .wants = options_.dead_letters ? holds_site_events_or_letters : holds_site_events}) {
+  reader_.skip_copies();
+  if (options_.urgent) reader_.share(TakenBack());  // No alarm waits for the list of what was erased.
+}
 
 void EventFeed::load(const EventView& record) {
   constexpr std::size_t partitions_max = 100'000;
@@ -189,22 +201,53 @@ Status EventFeed::read_lane(Lane& lane, const Visitor& visitor) {
   return read;
 }
 
-std::vector<Topic> EventFeed::find_ends() {
-  std::vector<Topic> topics = cluster_.topics();
-  std::erase_if(topics, [this](const Topic& topic) {
-    return !holds_site_events(topic) && !(options_.dead_letters && topic.name == "edgelog.dead-letters");
+Status EventFeed::refresh() {
+  return cluster_.retrying([this] { return topics_.refresh(); });
+}
+
+void EventFeed::find_ends() {
+  for (const std::size_t at : topics_.poll()) unfinished_.insert(topics_.all()[at].name);
+}
+
+bool EventFeed::has_place(const Topic& topic) const {
+  const auto found = places_.find(topic.name);
+  return found != places_.end() && found->second.id == text::base64url(topic.id);
+}
+
+// Such a topic needs nothing until its offsets change.
+bool EventFeed::is_finished(const Topic& topic) const {
+  if (!has_place(topic) || topic.sum(&Partition::offline) > 0) return false;
+  const Place& place = places_.at(topic.name);
+  const auto wait = waits_.lower_bound({topic.name, 0});
+  if (wait != waits_.end() && wait->first.first == topic.name) return false;
+  return place.old.empty() && place.ahead.empty() &&
+         std::ranges::equal(place.next, topic.partitions, {}, {}, &Partition::end);
+}
+
+std::vector<Topic> EventFeed::unfinished_topics() {
+  std::vector<Topic> topics;
+  std::erase_if(unfinished_, [&](const std::string& name) {
+    const Topic* const topic = find_named(topics_.all(), name);
+    if (topic == nullptr || is_finished(*topic)) return true;
+    topics.push_back(*topic);
+    return false;
   });
-  add_offsets(cluster_, topics, options_.isolation == Reader::Isolation::committed);
   return topics;
 }
 
-Result<bool> EventFeed::read(std::vector<Topic> topics, const Visitor& visitor) {
+void EventFeed::forget_missing_topics() {
   // A topic may be missing from one listing, or hidden for a while. Reading it again would repeat its alarms.
   constexpr std::size_t missing_topics_max = 1000;
+  const std::vector<Topic>& topics = topics_.all();
   if (places_.size() > topics.size() + missing_topics_max)
     std::erase_if(places_, [&](const auto& entry) { return !find_named(topics, entry.first); });
   std::erase_if(waits_, [&](const auto& entry) { return !find_named(topics, entry.first.first); });
+}
+
+Result<bool> EventFeed::read(const Visitor& visitor) {
+  forget_missing_topics();
   std::erase_if(refused_, [](const auto& entry) { return entry.second < io::boottime_now(); });
+  std::vector<Topic> topics = unfinished_topics();
 
   Status outcome = Ok{};
   const auto failed = [&](const std::string& topic, const Error& error) {
@@ -213,16 +256,13 @@ Result<bool> EventFeed::read(std::vector<Topic> topics, const Visitor& visitor) 
     refused_[topic] = io::boottime_now() + seconds(60);
   };
   std::erase_if(topics, [this](const Topic& topic) { return refused_.contains(topic.name); });
-  const auto has_place = [this](const Topic& topic) {
-    return places_.contains(topic.name) && places_.at(topic.name).id == text::base64url(topic.id);
-  };
   for (const Topic& topic : topics) {
     if (topic.sum(&Partition::offline) > 0)
       failed(topic.name, {Code::timeout, fmt::format("topic {}: a partition's leader does not answer", topic.name)});
     else if (const Status placed = has_place(topic) ? Status(Ok{}) : find_place(topic); !placed)
       failed(topic.name, placed.error());
   }
-  std::erase_if(topics, std::not_fn(has_place));
+  std::erase_if(topics, [this](const Topic& topic) { return !has_place(topic); });
   if (const Status found = find_beginnings(topics); !found) outcome = found;
   std::vector<Lane> lanes;
   for (const Topic& topic : topics) {
@@ -239,7 +279,8 @@ Result<bool> EventFeed::read(std::vector<Topic> topics, const Visitor& visitor) 
       if (!read) failed(*lane.topic, read.error());
       return !read || lane.range.size() == 0;
     });
-  if (!outcome) return outcome.error();
+  if (!outcome) topics_.forget();
+  TRY(outcome);
   has_read_all_ = has_read_all_ || lanes.empty();
   return lanes.empty();
 }

@@ -1,6 +1,9 @@
 #pragma once
 // Reads all topics of events, and keeps its place in records that its owner stores. One thread.
+#include <set>
+
 #include "ops/devices/tracker.h"
+#include "ops/kafka/polled_topics.h"
 #include "ops/kafka/reader.h"
 
 namespace edgelog::ops::watch {
@@ -47,10 +50,7 @@ class EventFeed {
     bool urgent = false;        // It never waits for a bucket, and reads the later events meanwhile.
     bool dead_letters = false;  // It reads those of the sites too.
   };
-  EventFeed(Cluster& cluster, Options options) : cluster_(cluster), options_(std::move(options)) {
-    reader_.skip_copies();
-    if (options_.urgent) reader_.share(TakenBack());  // No alarm waits for the list of what was erased.
-  }
+  EventFeed(Cluster& cluster, Options options);
 
   // Takes its places from the records that save() wrote, and ignores others.
   void load(const EventView& record);
@@ -58,10 +58,12 @@ class EventFeed {
   // Writes those that differ from what the log has.
   void save(const Places& places, const Tracker::Write& write);
 
-  // The topics of events, with the ends that they have now.
-  std::vector<Topic> find_ends();
+  // Refreshes the cluster, which is how the feed learns of new topics and leaders.
+  Status refresh();
+  // Notes where the topics of events end now.
+  void find_ends();
   // Reads no further than those ends. True: it has reached them. After an error, all else has still been read.
-  Result<bool> read(std::vector<Topic> topics, const Visitor& visitor);
+  Result<bool> read(const Visitor& visitor);
   bool has_read_old_events(const std::string& topic) const;
 
  private:
@@ -73,6 +75,10 @@ class EventFeed {
   };
   using Waits = std::map<std::pair<std::string, std::size_t>, Wait>;
 
+  bool has_place(const Topic& topic) const;
+  bool is_finished(const Topic& topic) const;
+  std::vector<Topic> unfinished_topics();
+  void forget_missing_topics();
   Status find_place(const Topic& topic);
   void add_place(const Topic& topic);
   Status find_beginnings(std::vector<Topic> topics);
@@ -82,6 +88,8 @@ class EventFeed {
 
   Cluster& cluster_;
   const Options options_;
+  PolledTopics topics_;
+  std::set<std::string> unfinished_;  // topics that read() has to look at
   Reader reader_{cluster_, options_.isolation};
   json::Reader json_;
   Places places_, saved_;

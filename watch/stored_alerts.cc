@@ -128,9 +128,9 @@ Reader::Visit StoredAlerts::visitor(const EventFeed::Lane& lane, const Presences
 
 // The ends are found before the commands are read, so a mute or rule applies to each event that follows it (O14).
 Result<bool> StoredAlerts::follow_log(const Presences& sites) {
-  std::vector<Topic> topics = feed_.find_ends();
+  feed_.find_ends();
   TRY(read_commands());
-  const auto current = feed_.read(std::move(topics), [&](const EventFeed::Lane& lane) { return visitor(lane, sites); });
+  const auto current = feed_.read([&](const EventFeed::Lane& lane) { return visitor(lane, sites); });
   feed_error_ = current ? "" : current.error().what;
   if (current && *current) {
     current_at_ = io::boottime_now();

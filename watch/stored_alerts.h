@@ -14,6 +14,7 @@ class StoredAlerts {
  public:
   StoredAlerts(const WatchConfig& config, Cluster& cluster);
   Status load();
+  Status refresh() { return feed_.refresh(); }  // the cluster
 
   // Takes the mutes, acknowledgements and rules that commands have written. Then it reads events for a moment, and
   // raises and ends alarms. Returns whether it has reached the end of all topics.

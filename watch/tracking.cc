@@ -32,7 +32,7 @@ class Tracking {
     TRY(load());
     while (!board_.stopping && board_.term() == term) {
       const Instant began = io::boottime_now();
-      TRY(cluster_.retrying([this] { return cluster_.refresh(); }));
+      TRY(feed_.refresh());
       TRY(read_tombstones());
       publish_replacements();
       read_events();
@@ -133,7 +133,8 @@ class Tracking {
     if (!sites_known && current_at_ == never) return;  // they tell where a site's name ends in a key
     presences_ = sites.presences;
     if (sites_known) tracker_->learn_sites(*sites.presences);
-    const auto current = feed_.read(feed_.find_ends(), [this](const EventFeed::Lane& lane) { return visitor(lane); });
+    feed_.find_ends();
+    const auto current = feed_.read([this](const EventFeed::Lane& lane) { return visitor(lane); });
     const Instant now = io::boottime_now();
     if (current_at_ == never) current_at_ = now;
     if (current && *current) {

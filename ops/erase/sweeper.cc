@@ -139,7 +139,7 @@ Status Sweeper::save_progress() {
 }
 
 Status Sweeper::step() {
-  TRY(cluster_.retrying([this] { return cluster_.refresh(); }));
+  TRY(cluster_.retrying([this] { return topics_.refresh(); }));
   TRY(read_requests());
   if (requests_.empty()) return Ok{};
   if (!is_loaded_) TRY(load_progress());
@@ -149,6 +149,7 @@ Status Sweeper::step() {
     const auto requests = may_have_erased_events(topic.name) ? requests_for(topic.name, all) : decltype(all)();
     if (const Status swept = requests.empty() ? Status(Ok{}) : sweep(topic, requests); !swept) outcome = swept;
   }
+  if (!outcome) topics_.forget();
   TRY(forget_due_devices(all));
   TRY(save_progress());
   return outcome;

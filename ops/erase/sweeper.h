@@ -5,6 +5,7 @@
 #include "ops/erase/finder.h"
 #include "ops/erase/restored_periods.h"
 #include "ops/kafka/follower.h"
+#include "ops/kafka/polled_topics.h"
 
 namespace edgelog::ops::erasing {
 
@@ -34,6 +35,7 @@ class Sweeper {
   Status save_progress();
 
   Cluster& cluster_;
+  PolledTopics topics_{cluster_, {}};
   Follower requests_topic_{cluster_, lake::erasures_topic};
   std::map<std::string, lake::Request> requests_;
   std::map<std::string, Progress> progress_;

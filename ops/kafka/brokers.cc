@@ -22,8 +22,8 @@ using BrokerStates = std::map<std::string, std::string, std::less<>>;
 
 Result<BrokerStates> ask_states(Cluster& cluster, NodeId node, const std::vector<std::string_view>& names) {
   wire::DescribeConfigsRequest request;
-  request.resources.push_back(
-      {broker_resource_type, std::to_string(node.value()), std::vector<std::string>(names.begin(), names.end())});
+  request.resources.push_back({broker_resource_type, node == Cluster::any_node ? "" : std::to_string(node.value()),
+                               std::vector<std::string>(names.begin(), names.end())});
   const auto response = cluster.ask<wire::DescribeConfigsResponse>(node, request);
   if (!response) return response.error();
   BrokerStates states;

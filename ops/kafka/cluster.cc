@@ -126,11 +126,15 @@ Status Cluster::ask_metadata(const Address& address) {
 
 Status Cluster::refresh() {
   pause(milliseconds(1));  // notices connections that were closed while nobody asked
-  failed_.clear();
   std::set<Address> others(options_.bootstrap.begin(), options_.bootstrap.end());
   for (const auto& [node, address] : brokers_) others.insert(address);
-  Status status = ask_metadata(answering_);
-  for (auto other = others.begin(); !status && other != others.end(); ++other) status = ask_metadata(*other);
+  std::vector<Address> order{answering_};
+  order.insert(order.end(), others.begin(), others.end());
+  // One that has just failed comes last, since it may hang for another timeout.
+  std::ranges::stable_partition(order, [this](const Address& each) { return !failed_.contains(each); });
+  failed_.clear();
+  Status status = ask_metadata(order.front());
+  for (auto other = order.begin() + 1; !status && other != order.end(); ++other) status = ask_metadata(*other);
   return status;
 }
 

@@ -6,6 +6,7 @@
 #include "common/uplink/names.h"
 #include "common/wire/metadata.h"
 #include "ops/kafka/brokers.h"
+#include "ops/kafka/polled_topics.h"
 #include "ops/kafka/replay_ledger.h"
 #include "ops/kafka/sites.h"
 #include "ops/kafka/topics.h"
@@ -56,23 +57,27 @@ Status check_visible(Cluster& cluster, const std::string& topic) {
 }  // namespace
 
 Survey::Survey(Cluster& cluster, SurveyParts parts, Progress progress)
-    : cluster_(cluster), parts_(parts), progress_(std::move(progress)) {}
+    : cluster_(cluster),
+      parts_(parts),
+      topics_(std::make_shared<PolledTopics>(cluster, PolledTopics::Options{.retention = parts.sizes})),
+      progress_(std::move(progress)) {}
 
 Result<Snapshot> Survey::take() {
-  if (const Status reached = cluster_.refresh(); !reached) {
+  if (const Status reached = topics_->refresh(); !reached) {
     workers_.note_outage();
     return reached.error();
   }
   if ((parts_.fleet || parts_.workers) && parts_.waits) TRY(await_surveyed_leaders(cluster_, parts_));
   if (parts_.fleet) TRY(check_visible(cluster_, std::string(uplink::fleet_topic)));
-  Snapshot snapshot{.cluster_id = cluster_.id(), .topics = cluster_.topics()};
+  Snapshot snapshot{.cluster_id = cluster_.id()};
   if (parts_.groups)
     if (const Status read = read_groups(cluster_, snapshot.groups); !read)
       snapshot.unreadable.push_back("consumer groups: " + read.error().what);
   snapshot.had_gateways = had_gateways_;
   had_gateways_ = had_gateways_ || std::ranges::any_of(snapshot.groups, &Group::of_gateways);
   snapshot.at_ms = io::wall_now().value();
-  add_offsets(cluster_, snapshot.topics);
+  topics_->poll();
+  snapshot.topics = topics_->all();
   const bool awaits_lag = parts_.waits && parts_.time_lag;
   const Duration lag_wait = awaits_lag ? cluster_.options().timeout : service_bucket_wait;
   const Status measured = lag_.measure(snapshot.groups, snapshot.topics, snapshot.at_ms, io::boottime_now() + lag_wait);
@@ -82,10 +87,10 @@ Result<Snapshot> Survey::take() {
   if (parts_.fleet) read_fleet(snapshot);
   if (parts_.workers) workers_.read_on(snapshot);
   if (!parts_.sizes) return snapshot;
-  add_retention(cluster_, snapshot.topics);
   snapshot.nodes = add_sizes(cluster_, snapshot.topics);
   // Apache Kafka and earlier versions do not tell them.
   std::ignore = add_broker_states(cluster_, snapshot.nodes, snapshot.topics);
+  if (!snapshot.unreadable.empty() || !std::ranges::all_of(snapshot.nodes, &Node::online)) topics_->forget();
   if (std::ranges::none_of(snapshot.nodes, &Node::online))
     return Error{Code::timeout, fmt::format("no broker answers at its advertised address, such as {}",
                                             address_text(cluster_.brokers().begin()->second))};

@@ -21,6 +21,7 @@ struct SurveyParts {
   bool workers = false;  // their announcements, from which ask_workers() takes the jobs
 };
 
+class PolledTopics;
 class ReplayLedger;
 
 class Survey {
@@ -48,6 +49,7 @@ class Survey {
 
   Cluster& cluster_;
   const SurveyParts parts_;
+  std::shared_ptr<PolledTopics> topics_;
   bool had_gateways_ = false;
   Progress progress_;
   Reader reader_{cluster_};
