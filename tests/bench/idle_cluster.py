@@ -20,15 +20,16 @@ from tests.support import harness
 SETTLING_SECONDS = 20  # until the preferred replicas lead
 
 
-def processor_seconds(brokers: Brokers) -> list[float]:
-    stats = [Path(f'/proc/{process.pid}/stat').read_text().rpartition(')')[2].split() for process in brokers.processes]
+def processor_seconds(pids: list[int]) -> list[float]:
+    stats = [Path(f'/proc/{pid}/stat').read_text().rpartition(')')[2].split() for pid in pids]
     return [(int(fields[11]) + int(fields[12])) / os.sysconf('SC_CLK_TCK') for fields in stats]
 
 
 def busiest(brokers: Brokers, seconds: float) -> float:
-    before = processor_seconds(brokers)
+    pids = [process.pid for process in brokers.processes]
+    before = processor_seconds(pids)
     time.sleep(seconds)
-    return round(max(now - then for then, now in zip(before, processor_seconds(brokers), strict=True)) / seconds * 100, 2)
+    return round(max(now - then for then, now in zip(before, processor_seconds(pids), strict=True)) / seconds * 100, 2)
 
 
 def measure(bin_dir: Path, partitions: int = 9_000, seconds: float = 30) -> dict[str, object]:

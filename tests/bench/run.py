@@ -17,6 +17,7 @@
   ./run bench tiered               cold reads, latency and start time of a topic whose history is in a bucket
   ./run bench followers            100 applications that each follow one building through the console
   ./run bench console              the console with 10,000 agents and 1,000 topics
+  ./run bench idle                 processor time of an idle server with 2,500 topics
   ./run bench import               speed and memory of `edgelog import` with 10 million rows
   ./run bench reads                one building among 1,000, and a question over all of them, beside PostgreSQL
   ./run bench use                  the pages of energy and rooms among 100 buildings
@@ -315,7 +316,7 @@ SCRIPTS = {'path': 'bench.path', 'day': 'bench.day', 'peers': 'bench.peers', 'bu
            'console': 'bench.console_load', 'viewer': 'bench.viewer_load', 'logbook': 'bench.logbook_load',
            'stalls': 'bench.stalls', 'against': 'bench.against', 'import': 'bench.importing', 'use': 'bench.use_load',
            'reads': 'bench.reads', 'followers': 'bench.followers',
-           'tiered': 'bench.tiered', 'link': 'bench.link', 'lake': 'bench.lake'}
+           'tiered': 'bench.tiered', 'link': 'bench.link', 'lake': 'bench.lake', 'idle': 'bench.idle_server'}
 
 
 def main():
