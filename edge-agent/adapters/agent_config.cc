@@ -53,7 +53,7 @@ port = 1883
                              # listen is where they post; certificate_file and key_file turn on TLS
 # files = "skip"             # http: "keep" adds the pictures of a multipart body to its event
 # query = "skip"             # http: "keep" adds the query's fields to the events of a body
-# anonymous = false          # http: true opens it beyond this machine without a login
+# anonymous = false          # http, mqtt-proxy: true opens it beyond this machine without a login
 # accept_get = false         # http: a GET is an event too, for devices that can only call a URL
 # body_bytes_max = "16MiB"   # http: the largest request; each event in it is limited by message_bytes_max
 

@@ -32,6 +32,7 @@ struct InputConfig {
   std::uint16_t port = 0;
   io::TlsOptions server_tls = {}, listen_tls = {};
   bool check_access = true;      // of a proxy
+  bool anonymous = false;        // of a proxy: its owner wants it open although its server asks for no login
   config::Endpoint listen = {};  // of a kind that listens
   bool answers_itself = false;   // a proxy with server = "none"; `host` is then "none", and `port` 0
   std::string users_file = {};   // of that one

@@ -6,6 +6,7 @@
 #include "common/io/files.h"
 #include "common/io/process.h"
 #include "common/net/tls_context.h"
+#include "common/text/host.h"
 #include "edge-agent/adapters/input_kind.h"
 #include "edge-agent/adapters/inputs/topic_probe.h"
 #include "edge-agent/adapters/site_inputs.h"
@@ -68,6 +69,7 @@ void read_proxy_settings(const config::Table& table, InputConfig& input) {
   input.listen = read_endpoint(table, "listen");
   if (table.scalar("server") == config::Scalar(std::string("none"))) return read_own_server(table, input);
   if (table.has("users_file")) table.refuse("users_file", "server = \"none\" with it: a server checks logins itself");
+  input.anonymous = table.boolean("anonymous", false);
   const config::Endpoint server = read_endpoint(table, "server");
   if (server.port == 0) return;
   input.host = server.host;
@@ -121,6 +123,16 @@ class OpenSubscriber final : public OpenInput {
   std::unique_ptr<TopicProbe> probe_;
 };
 
+// No upgrade refuses a running input. One without a server has logins, so it needs no exception if it gets a server.
+bool needs_login_gate(const InputConfig& config, const InputPorts& ports) {
+  const std::string &identity = ports.intake.options().identity, address = config.kind->address(config);
+  if (config.answers_itself)
+    ports.sessions.put(identity, {.server = address, .filters = {}, .dropped = {}, .checks_logins = true});
+  const SessionNote* const note = ports.sessions.find(identity);
+  if (note != nullptr && note->server == address && !note->checks_logins) return false;
+  return text::is_loopback(config.host) && !config.anonymous && config.listen_tls.ca_file.empty();
+}
+
 MqttProxyOptions proxy_options_of(const InputConfig& config, const InputPorts& ports) {
   constexpr std::uint64_t other_files = 200;
   const std::uint64_t files_per_device = config.answers_itself ? 1 : 2;
@@ -129,6 +141,7 @@ MqttProxyOptions proxy_options_of(const InputConfig& config, const InputPorts& p
   options.port = config.listen.port;
   options.tls = config.listen_tls;
   options.check_access = config.check_access;
+  options.checks_logins = needs_login_gate(config, ports);
   options.users_file = config.users_file;
   options.store.has_subscribers = !config.answers_itself;
   options.store.bridged_path = ports.agent.data + "/bridged-" + ports.intake.options().identity + ".txt";

@@ -8,5 +8,5 @@ PROGRAM = 'tests.agent.open_site'
 
 
 @pytest.mark.full
-def test_the_proxy_warns():
+def test_a_proxy_does_not_make_strangers_local_clients():
     scenario(PROGRAM)

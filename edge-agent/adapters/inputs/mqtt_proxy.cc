@@ -8,6 +8,7 @@
 #include "common/mqtt/io/mqtt_errors.h"
 #include "common/net/byte_link.h"
 #include "common/net/delivery_limit.h"
+#include "edge-agent/adapters/inputs/login_gate.h"
 #include "edge-agent/adapters/inputs/own_server.h"
 #include "edge-agent/proxy/proxy_session.h"
 
@@ -148,12 +149,16 @@ MqttProxy::MqttProxy(io::Loop& loop, MqttProxyOptions options, Intake& intake, D
       listener_(
           loop,
           [this](std::unique_ptr<io::Stream> stream, const io::Listener::Hosts& hosts) {
-            accept(std::move(stream), hosts.peer);
+            gate_ ? gate_->screen(std::move(stream), hosts) : accept(std::move(stream), hosts.peer);
           },
           tls_),
       tender_(loop, [this] { tend(); }),
       probe_(loop) {
   driver_.add_input(intake.options().identity, *this);
+  if (options_.checks_logins)
+    gate_ = std::make_unique<LoginGate>(
+        loop, Address{options_.server.host, options_.server.port}, server_tls_,
+        [this](std::unique_ptr<io::Stream> stream, const auto& hosts) { accept(std::move(stream), hosts.peer); });
   if (options_.users_file.empty()) return;
   const OwnServerOptions own{options_.users_file, std::min(proxy_strangers_max, options_.connections_max / 2)};
   const auto limit = [this](std::uint64_t connection, Duration longest) {
@@ -203,6 +208,7 @@ Status MqttProxy::start() {
 void MqttProxy::stop() {
   stopping_ = true;
   listener_.stop();
+  if (gate_) gate_->stop();
 }
 
 bool MqttProxy::idle() const {
@@ -485,12 +491,13 @@ void MqttProxy::probe_server() {
 
 void MqttProxy::say(const std::string& server_problem) {
   server_problem_ = server_problem;
-  const std::string& now = server_problem_.empty() ? tls_problem_ : server_problem_;
+  const std::string& obstacle = server_problem_.empty() && gate_ ? gate_->problem() : server_problem_;
+  const std::string& now = obstacle.empty() ? tls_problem_ : obstacle;
   if (now != problem_ && !now.empty())
     LOG(warning, "input {}: {}{}", name_, now,
-        server_problem_.empty() ? "; the previous files stay in use"
-        : own_                  ? ""
-                                : "; devices wait");
+        obstacle.empty() ? "; the previous files stay in use"
+        : own_           ? ""
+                         : "; devices wait");
   problem_ = now;
 }
 

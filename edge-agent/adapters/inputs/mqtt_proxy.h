@@ -22,6 +22,7 @@
 
 namespace edgelog::agent {
 
+class LoginGate;
 class OwnServer;
 
 struct MqttProxyOptions {
@@ -30,6 +31,7 @@ struct MqttProxyOptions {
   io::TlsOptions tls;              // of that port
   io::MqttOptions server;          // the site's; user and password are for the confirmations of devices with a ring
   bool check_access = true;        // false: protocol version and QoS pass unchanged
+  bool checks_logins = false;      // by a LoginGate
   std::string users_file;          // not empty: there is no server, and these users may log in
   std::size_t connections_max = 10'000;
   ProxyStoreOptions store;
@@ -109,6 +111,7 @@ class MqttProxy : public Inlet {
   std::unique_ptr<io::MqttClient> confirmer_;  // where devices have a ring
   std::map<std::uint64_t, std::unique_ptr<Connection>> connections_;
   std::unique_ptr<OwnServer> own_;               // null with a server
+  std::unique_ptr<LoginGate> gate_;              // may be null
   std::map<std::string, std::uint64_t> newest_;  // connection, by login
   std::set<std::uint64_t> marked_, held_;        // `held_`: paused or deferring until the log takes more
   std::shared_ptr<bool> work_posted_;            // null: it is not

@@ -27,6 +27,8 @@ SessionNote read_note(const json& from) {
       if (filter.is_string()) note.filters.push_back(filter.get<std::string>());
   if (const auto at = from.find("others_drop"); at != from.end() && at->is_boolean())
     note.others_drop = at->get<bool>();
+  if (const auto at = from.find("checks_logins"); at != from.end() && at->is_boolean())
+    note.checks_logins = at->get<bool>();
   return note;
 }
 
@@ -53,7 +55,7 @@ bool SessionNotes::knows_address(const std::string& address) const {
 void SessionNotes::put(const std::string& input, SessionNote note) {
   SessionNote& mine = notes_[input];
   if (mine.server == note.server && mine.filters == note.filters && mine.dropped == note.dropped &&
-      mine.others_drop == note.others_drop)
+      mine.others_drop == note.others_drop && mine.checks_logins == note.checks_logins)
     return;
   note.renamed = mine.renamed;
   mine = std::move(note);
@@ -94,6 +96,11 @@ std::string SessionNotes::identity_of(const std::string& name) {
   return identity;
 }
 
+void SessionNotes::note_listener(const std::string& identity, const std::string& address) {
+  if (!address.empty() && notes_[identity].server != address)
+    put(identity, {.server = address, .filters = {}, .dropped = {}, .checks_logins = true});
+}
+
 std::vector<std::string> SessionNotes::identify(const std::vector<Place>& inputs) {
   std::vector<std::string> identities(inputs.size());
   for (std::size_t i = 0; i < inputs.size(); ++i)
@@ -109,7 +116,7 @@ std::vector<std::string> SessionNotes::identify(const std::vector<Place>& inputs
   for (std::size_t i = 0; i < inputs.size(); ++i) {
     if (identities[i].empty()) identities[i] = identity_of(inputs[i].name);
     // A subscriber makes its own note, once it has a session.
-    if (inputs[i].filters.empty() && !inputs[i].address.empty()) put(identities[i], {inputs[i].address, {}, {}});
+    if (inputs[i].filters.empty()) note_listener(identities[i], inputs[i].address);
   }
   return identities;
 }
@@ -120,6 +127,7 @@ void SessionNotes::write() const {
     json& one = all[input] = {{"server", note.server}, {"filters", note.filters}};
     if (!note.renamed.empty()) one["renamed"] = note.renamed;
     if (!note.others_drop) one["others_drop"] = false;
+    if (note.checks_logins) one["checks_logins"] = true;
     if (note.dropped) one["dropped"] = *note.dropped;
   }
   const Status written = io::replace_file(path_, all.dump(1, ' ', false, json::error_handler_t::replace) + '\n', 0644);

@@ -16,6 +16,7 @@ struct SessionNote {
   std::optional<std::uint64_t> dropped;  // messages that the server has dropped since its start, as it said last
   std::string renamed = {};              // the input's present name, if that is not its identity
   bool others_drop = true;               // as in ServerQueue; it is assumed for a note of 0.6
+  bool checks_logins = false;            // It was made by 0.10 or later, so a proxy has a LoginGate.
 };
 
 class SessionNotes {
@@ -44,6 +45,7 @@ class SessionNotes {
   std::string name_at(const std::string& identity) const;
   std::string predecessor_of(const Place& input, const std::vector<std::string>& taken) const;
   void set_name(const std::string& identity, const std::string& name);
+  void note_listener(const std::string& identity, const std::string& address);
   void write() const;
   std::string path_;
   std::map<std::string, SessionNote> notes_;
