@@ -6,7 +6,7 @@
 #include <array>
 
 #include "cli/backup/lake_shelf.h"
-#include "cloud-broker/server/internal_log.h"
+#include "cli/backup/stored_table.h"
 #include "common/io/files.h"
 #include "common/text/strings.h"
 #include "common/uplink/imported.h"
@@ -61,12 +61,8 @@ Result<ErasureRecords> read_erasure_records(ops::Cluster& cluster) {
 Result<ErasureRecords> read_erasure_records(broker::Store& store, const broker::Controller& controller) {
   ErasureRecords records;
   for (const char* const topic : erasure_topics) {
-    const broker::Topic* const known = controller.find(std::string(topic));
-    if (known == nullptr) continue;
-    broker::Partition* const partition = store.find({known->id, PartitionIndex{0}});
-    if (partition == nullptr || !partition->damage().empty())
-      return Error{Code::corrupt, fmt::format("it has no whole copy of {}", topic)};
-    TRY(broker::InternalLog().replay(*partition, [&](const broker::ReplayedRecord& stored) -> Status {
+    const StoredTable table{store, controller, topic};
+    TRY(table.replay([&](const broker::ReplayedRecord& stored) -> Status {
       note_erasure_record(records, topic, as_text(stored.key), as_text(stored.value.value_or(Bytes{})));
       return Ok{};
     }));

@@ -2,10 +2,11 @@
 
 #include <fmt/core.h>
 
+#include "cli/backup/stored_table.h"
 #include "cli/erase/rights.h"
 #include "cloud-broker/access/records.h"
-#include "cloud-broker/server/internal_log.h"
 #include "common/io/process.h"
+#include "common/record/check.h"
 #include "lake/requests/versions.h"
 #include "ops/adapters/terminal.h"
 #include "ops/erase/finder.h"
@@ -68,15 +69,7 @@ struct StagedLog {
   const restore::Plan& plan;
 
   Status append(const std::string& topic, std::string_view key, std::string_view value) const {
-    const broker::Topic* const known = controller.find(topic);
-    if (known == nullptr) return Ok{};  // A log without edgelog.watch has no import to mark.
-    const auto copy = [](std::string_view text) { return Buffer(as_bytes(text).begin(), as_bytes(text).end()); };
-    const broker::LogRecord record{copy(key), copy(value)};
-    if (broker::InternalLog()
-            .append(*store.find({known->id, PartitionIndex{0}}), {&record, 1}, plan.heading.at)
-            .error == 0)
-      return Ok{};
-    return Error{Code::io, "cannot add the later erasures to " + topic};
+    return StoredTable{store, controller, topic}.append(key, value, plan.heading.at);
   }
 
   // A request from after the backup covers every event in it, whatever that event's clock says.
@@ -165,14 +158,12 @@ Status LaterErasures::add_to(restore::LogBuilder& builder, const restore::Plan& 
   std::erase_if(records_, [](const auto& record) { return record.second.empty(); });
   if (records_.empty()) return Ok{};
   for (const char* const name : {lake::erasures_topic, ops::undone_topic}) TRY(add_topic(builder, plan, name));
-  builder.before_closing([this, &plan](broker::Store& store, const Inventory& inventory) {
-    return add_records(store, inventory.controller, plan);
-  });
   return prepare_restored_logins(builder, plan);
 }
 
 Status LaterErasures::add_records(broker::Store& store, const broker::Controller& controller,
                                   const restore::Plan& plan) {
+  if (records_.empty()) return Ok{};
   const StagedLog log{store, controller, plan};
   const auto restored = read_erasure_records(store, controller);
   TRY(restored);

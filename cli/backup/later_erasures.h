@@ -17,14 +17,15 @@ class LaterErasures {
   // Why erasures may be missing although something has recorded them. Empty if all could be read.
   std::string problem() const { return has_read_present_ ? "" : problem_; }
 
-  // Adds the topics and rights that the records need. builder.finish() then adds the rest, so this must live as long.
+  // Adds the topics and rights that the records need.
   Status add_to(restore::LogBuilder& builder, const restore::Plan& plan);
+  // The last step of builder.finish().
+  Status add_records(broker::Store& store, const broker::Controller& controller, const restore::Plan& plan);
   // After builder.finish().
   std::vector<std::string> report(const restore::Plan& plan) const;
 
  private:
   Status add_topic(restore::LogBuilder& builder, const restore::Plan& plan, const std::string& name) const;
-  Status add_records(broker::Store& store, const broker::Controller& controller, const restore::Plan& plan);
   Status hide_events(broker::Store& store, const broker::Controller& controller, const restore::Plan& plan,
                      const std::vector<lake::Request>& requests);
 

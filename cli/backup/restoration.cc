@@ -8,6 +8,7 @@
 
 #include "cli/backup/destination.h"
 #include "cli/backup/later_logins.h"
+#include "cli/backup/later_moves.h"
 #include "cli/backup/original_hosts.h"
 #include "cli/backup/report.h"
 #include "cloud-broker/cluster/left_cluster.h"
@@ -328,6 +329,11 @@ Status Restoration::build_log(const Path& staging) {
   // An order may have been withdrawn since the backup, and a site cannot undo an upgrade.
   builder.remove_keys(std::string(fleet::sites_topic), fleet::key_of(fleet::Kind::upgrade, ""));
   TRY(later_erasures_.add_to(builder, plan_));
+  Result<std::vector<std::string>> moves = std::vector<std::string>();
+  builder.before_closing([&](broker::Store& store, const Inventory& inventory) -> Status {
+    moves = keep_later_moves(later_logins_ ? present_.get() : nullptr, store, inventory.controller, plan_.heading.at);
+    return moves ? later_erasures_.add_records(store, inventory.controller, plan_) : moves.error();
+  });
   const auto restored = builder.finish(replaced);
   if (!restored) return restored.error();
   std::vector<std::string> losses = rollback_lines(*rollbacks);
@@ -336,7 +342,7 @@ Status Restoration::build_log(const Path& staging) {
                                  ops::plural(builder.removed_keys(), "order")));
   if (findings_)
     losses.insert(losses.begin(), fmt::format("This cluster writes to {}/{}.", bucket_->url(), generation_));
-  for (const auto& lines : {losses, user_lines(*restored, replaced), kept, later_erasures_.report(plan_)})
+  for (const auto& lines : {losses, user_lines(*restored, replaced), kept, *moves, later_erasures_.report(plan_)})
     report_.insert(report_.end(), lines.begin(), lines.end());
   return note_age_of_logins(staging, options_.data, plan_, later_logins_);
 }

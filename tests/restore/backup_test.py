@@ -165,6 +165,18 @@ class Backup(harness.TestCase):
             self.assertEqual(others, ['new\n', 'new\n', 'old\n'])
             self.assertNotEqual(token, 'old\n')
 
+    def test_a_later_move_stays_and_its_new_site_does_not_get_the_labels_of_the_old_one(self):
+        self.edgelog('topic', 'create', 'edgelog.sites', '--compact', '--if-absent')
+        for agent, site in (('box', 'clinic'), ('other', 'mill')):
+            self.edgelog('agent', 'move', agent, '--site', site)
+        self.edgelog('produce', 'edgelog.sites', '--key', 'labels/box', stdin='{"v":1,"labels":{"region":"north"}}\n')
+        self.back_up()
+        self.edgelog('agent', 'move', 'box', '--site', 'school')
+        self.assertIn('kept the later moves of box.', self.restore_and_start(self.file))
+        sites = [json.loads(self.edgelog('site', 'describe', site, '--json')) for site in ('clinic', 'school')]
+        self.assertEqual([site['labels'] for site in sites], [{'region': 'north'}, {}])
+        self.assertIn('box', self.edgelog('site', 'describe', 'school'))
+
     def test_a_secret_stays_revoked_under_any_name_and_by_a_relative_path(self):
         etc = self.root / 'etc/edgelog'
         files = [write_text(etc / name, 'old\n') for name in ('watch/hook', 'console/sso', 'results', 'chat.token')]
