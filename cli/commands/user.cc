@@ -5,7 +5,7 @@
 
 #include "cli/commands/call.h"
 #include "cli/commands/commands.h"
-#include "cli/commands/site_rights.h"
+#include "cli/commands/wildcard_rights.h"
 #include "cli/erase/rights.h"
 #include "cli/import/undo_rights.h"
 #include "cli/lake/offer_rights.h"
@@ -19,6 +19,7 @@
 #include "ops/kafka/trail.h"
 #include "ops/kafka/undone.h"
 #include "ops/kafka/users.h"
+#include "ops/kafka/write_denials.h"
 
 namespace edgelog::ops::cli {
 namespace {
@@ -73,6 +74,14 @@ std::vector<std::string> patterns_with(const User& user, Resource resource, Oper
     if (right.resource == resource && (right.operation == operation || right.operation == Operation::all))
       patterns.push_back((right.allowed ? "" : "-") + right.pattern());
   patterns.erase(std::unique(patterns.begin(), patterns.end()), patterns.end());
+  return patterns;
+}
+
+// The rules that come with every wildcard would fill the line; `user describe` lists them.
+std::vector<std::string> written_patterns(const User& user) {
+  const User rest{{}, without(user.rights, write_denials())};
+  std::vector<std::string> patterns = patterns_with(rest, Resource::topic, Operation::write);
+  if (rest.rights.size() < user.rights.size()) patterns.emplace_back("-(internal)");
   return patterns;
 }
 
@@ -197,7 +206,7 @@ Result<UserChange> prepare_change(Call& call, const Rights& wanted) {
   if (const auto scope = scope_of(wanted); scope && scope->acts) TRY(let_consoles_act(cluster));
   UserChange change = planned_change(*before, wanted, call.has("replace"));
   TRY(add_trail_denials(cluster, name, change));
-  if (name != "*") protect_site_topics(wanted, rights_after(change), change);
+  if (name != "*") protect_own_topics(wanted, rights_after(change), change);
   if (name != "*" && cluster.topic(lake::erasures_topic)) erasing::keep_requests_private(change);
   const auto others = protect_offers(cluster, name, wanted, change);
   if (!others) return others.error();
@@ -288,8 +297,7 @@ Status user_list(Call& call) {
           {name, user.mechanisms.empty() ? "no" : "yes", "in the console: " + scope_text(user.rights), "", ""});
     else
       table.push_back({name, user.mechanisms.empty() ? "no" : "yes",
-                       joined(patterns_with(user, Resource::topic, Operation::read)),
-                       joined(patterns_with(user, Resource::topic, Operation::write)),
+                       joined(patterns_with(user, Resource::topic, Operation::read)), joined(written_patterns(user)),
                        joined(patterns_with(user, Resource::group, Operation::read))});
   }
   print_table(std::move(table));

@@ -4,6 +4,7 @@
 
 #include "cli/import/undo_rights.h"
 #include "lake/requests/request.h"
+#include "ops/kafka/write_denials.h"
 #include "ops/model/watched.h"
 
 namespace edgelog::ops::erasing {
@@ -12,12 +13,11 @@ namespace {
 Right request_denial() { return {Resource::topic, lake::erasures_topic, false, Operation::read, false}; }
 
 bool reaches_requests(const Rights& rights, Operation operation) {
-  const std::string_view topic = lake::erasures_topic;
-  return std::ranges::any_of(rights, [&](const Right& right) {
-    return right.resource == Resource::topic && right.allowed &&
-           (right.operation == operation || right.operation == Operation::all) &&
-           (right.prefixed ? topic.starts_with(right.name) : right.name == "*" || right.name == topic);
-  });
+  if (operation == Operation::write &&
+      rights.contains({Resource::topic, lake::erasures_topic, false, operation, false}))
+    return false;
+  return std::ranges::any_of(
+      rights, [&](const Right& right) { return allows_on_topic(right, operation, lake::erasures_topic); });
 }
 
 Right request_reading() { return {Resource::topic, lake::erasures_topic, false, Operation::read}; }

@@ -6,7 +6,7 @@
 #include <array>
 
 #include "cli/erase/rights.h"
-#include "ops/kafka/site_denials.h"
+#include "ops/kafka/write_denials.h"
 
 namespace edgelog::ops::migrating {
 namespace {
@@ -96,7 +96,7 @@ RecreatedUser recreate_user(const std::string& name, const User& user) {
   const auto is_implied = [](const Right& right) {
     const bool is_on_list = right.name == "edgelog.undone" || right.name == "edgelog.connect.lakes";
     return right == register_mark || is_trail_denial(right) || erasing::is_request_denial(right) ||
-           site_denials().contains(right) || (is_on_own_topic(right) && is_on_list);
+           write_denials().contains(right) || (is_on_own_topic(right) && is_on_list);
   };
   recreated.other_rights = std::ranges::count_if(rest, std::not_fn(is_implied));
   return recreated;

@@ -1,4 +1,4 @@
-"""A right to write all topics does not reach those that decide what a viewer sees."""
+"""A right to write all topics does not reach those that erase data, command sites or decide what a viewer sees."""
 
 from tests.support import harness
 from tests.support.estate import BASE, LOGS
@@ -39,4 +39,23 @@ class WildcardRights(harness.TestCase):
             self.log.add_user('service', *grant)
             self.assert_writes('service', 'events', *topics)
         self.log.add_user('service', 'writer', '--topics', 'events', '--replace')
-        self.assertNotIn('-edgelog.', self.log.edgelog('user', 'list'))
+        self.assertNotIn('deny', self.log.edgelog('user', 'describe', 'service'))
+
+    def test_a_service_of_all_topics_writes_only_the_internal_ones_of_its_role(self) -> None:
+        gateways = 'handovers', 'outcomes', 'questions', 'fleet', 'gaps'
+        names = 'connect.erasures', 'undone', 'pipeline', 'devices', 'alerts', 'releases', 'workers', *gateways
+        for name in names:
+            self.log.edgelog('topic', 'create', f'edgelog.{name}', '--if-absent')
+        for user, grant, own in (
+            ('queries', ('streams', '--topics', '*', '--outputs', '*'), {'workers'}),
+            ('carrier', ('gateway',), set(gateways)),
+            ('archive', ('sink,source,lake', '--topics', '*'), {'connect.erasures', 'workers'}),
+        ):
+            self.log.add_user(user, *grant)
+            for name in names:
+                said = self.log.edgelog(
+                    'produce', f'edgelog.{name}', '--key', 'k', user=user, lines='{}\n', code=int(name not in own)
+                )
+                self.assertEqual('lacks the right' in said, name not in own, said)
+        self.assertIn('lacks the right', self.log.edgelog('consume', 'edgelog.connect.erasures', user='queries', code=1))
+        self.assertRegex(self.log.edgelog('user', 'list'), r'queries\t.*edgelog.workers, -\(internal\)')

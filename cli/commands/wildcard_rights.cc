@@ -1,8 +1,8 @@
-#include "cli/commands/site_rights.h"
+#include "cli/commands/wildcard_rights.h"
 
 #include <algorithm>
 
-#include "ops/kafka/site_denials.h"
+#include "ops/kafka/write_denials.h"
 
 namespace edgelog::ops::cli {
 namespace {
@@ -10,17 +10,14 @@ namespace {
 // A name or prefix that begins with "edgelog." is meant for our topics. Any other reaches them by accident.
 bool lets_write(const Rights& rights, std::string_view topic, bool on_purpose) {
   return std::ranges::any_of(rights, [&](const Right& right) {
-    const bool covers = right.prefixed ? topic.starts_with(right.name) : right.name == "*" || right.name == topic;
-    return covers && right.allowed && right.resource == Resource::topic &&
-           (right.operation == Operation::write || right.operation == Operation::all) &&
-           right.name.starts_with("edgelog.") == on_purpose;
+    return allows_on_topic(right, Operation::write, topic) && right.name.starts_with("edgelog.") == on_purpose;
   });
 }
 
 }  // namespace
 
-void protect_site_topics(const Rights& wanted, const Rights& after, UserChange& change) {
-  for (const Right& denial : site_denials()) {
+void protect_own_topics(const Rights& wanted, const Rights& after, UserChange& change) {
+  for (const Right& denial : write_denials()) {
     const bool is_meant = is_administrator(after) || lets_write(after, denial.name, true);
     if (!after.contains(denial)) {
       if (!is_meant && lets_write(wanted, denial.name, false)) change.added.insert(denial);
