@@ -6,9 +6,13 @@
 
 #include "common/base/hash.h"
 #include "common/fleet/dangers.h"
+#include "common/fleet/flag_values.h"
 
 namespace edgelog::agent {
 namespace {
+
+using flag_values::Meaning;
+using flag_values::meaning_of;
 
 constexpr std::size_t alarm_fields_max = 10'000;
 constexpr std::size_t possible_ends_max = 500;  // Each takes one event's room from the reserve.
@@ -49,20 +53,18 @@ bool mentions_danger(std::string_view json) {
   return false;
 }
 
-bool says_off(const json::Value& value) { return value.text == "false" || value.text == "0"; }
+std::uint64_t hash_of_field(std::string_view key, const json::Field& field) {
+  return 31 * fnv1a(key) + fnv1a(field.name);
+}
 
 bool is_alarm_event(const json::Field& field) {
   return field.name == "event" && std::ranges::count(alarm_events, field.value.text) > 0;
 }
 
 // A gas meter's readings have an alarm's name.
-bool is_amount(const json::Value& value) {
-  const bool number = !value.text.empty() && value.text.find_first_not_of("0123456789.-+eE") == std::string_view::npos;
-  return number && value.text != "0" && value.text != "1";
-}
-
 bool is_alarm_field(const json::Field& field) {
-  return field.value.kind != json::Kind::nested && alarm_named(field.name) != nullptr && !is_amount(field.value);
+  return field.value.kind != json::Kind::nested && alarm_named(field.name) != nullptr &&
+         meaning_of(field.value) != Meaning::amount;
 }
 
 }  // namespace
@@ -85,11 +87,19 @@ bool AlarmChanges::begins_danger(std::string_view key, std::string_view value) {
   bool begins = false;
   for (const json::Field& field : fields_) {
     if (is_alarm_event(field) && is_danger_name(field.value.text)) begins = true;
-    if (!is_alarm_field(field) || !is_danger_name(field.name)) continue;
-    const bool is_news = changes(key, field, Question::stored) || pulse;
-    if (is_news && !says_off(field.value)) begins = true;
+    if (is_danger_name(field.name) && turns_on(key, field, pulse)) begins = true;
   }
   return begins;
+}
+
+// As for the watch, 1 is a reading in a field that has held another amount, such as carbon monoxide in ppm.
+bool AlarmChanges::turns_on(std::string_view key, const json::Field& field, bool pulse) {
+  const Meaning meaning = meaning_of(field.value);
+  const std::uint64_t name = hash_of_field(key, field);
+  if (meaning == Meaning::amount && amounts_.size() < alarm_fields_max) amounts_.insert(name);
+  if (meaning != Meaning::on && meaning != Meaning::off) return false;
+  if (amounts_.contains(name) && flag_values::is_number(field.value)) return false;
+  return (changes(key, field, Question::stored) || pulse) && meaning == Meaning::on;
 }
 
 bool AlarmChanges::read(std::string_view key, std::string_view value, Question question) {
@@ -106,9 +116,10 @@ bool AlarmChanges::read(std::string_view key, std::string_view value, Question q
 }
 
 bool AlarmChanges::changes(std::string_view key, const json::Field& field, Question question) {
-  if (field.value.kind == json::Kind::null) return false;
-  const std::uint64_t name = 31 * fnv1a(key) + fnv1a(field.name), value = fnv1a(field.value.text);
-  const bool is_false = says_off(field.value);
+  const Meaning meaning = meaning_of(field.value);
+  if (meaning == Meaning::nothing) return false;
+  const std::uint64_t name = hash_of_field(key, field), value = fnv1a(field.value.text);
+  const bool is_false = meaning == Meaning::off;
   const bool is_new = seen_.size() < possible_ends_max && !seen_.contains(name);
   if (question == Question::possible && is_new) return true;
   if (question != Question::stored) return not_false_.contains(name) ? not_false_.at(name) != value : !is_false;

@@ -30,11 +30,13 @@ class AlarmChanges {
   bool parse(std::string_view value);
   bool read(std::string_view key, std::string_view value, Question question);
   bool changes(std::string_view key, const json::Field& field, Question question);
+  bool turns_on(std::string_view key, const json::Field& field, bool pulse);
 
   json::Reader reader_;
   std::vector<json::Field> fields_;
   std::map<std::uint64_t, std::uint64_t> not_false_;  // hashes: of key and field, and of its value
   std::set<std::uint64_t> seen_;                      // of key and field
+  std::set<std::uint64_t> amounts_;                   // likewise; those that have held a reading
 };
 
 }  // namespace edgelog::agent

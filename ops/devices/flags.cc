@@ -2,11 +2,9 @@
 
 #include <algorithm>
 #include <array>
-#include <cmath>
 
 #include "common/text/numbers.h"
 #include "common/text/strings.h"
-#include "common/text/utf8.h"
 
 namespace edgelog::ops {
 namespace {
@@ -85,26 +83,6 @@ constexpr auto alarm_endings = [] {
 }();
 
 }  // namespace
-
-std::optional<double> number_of(const json::Value& value) {
-  if (value.kind != json::Kind::number && value.kind != json::Kind::string) return std::nullopt;
-  std::string_view digits = text::trim(value.text);
-  text::skip(digits, '+');
-  const auto number = text::to_number<double>(digits);
-  return number && std::isfinite(*number) ? number : std::nullopt;
-}
-
-bool is_number(const json::Value& value) { return number_of(value).has_value(); }
-
-Meaning meaning_of(const json::Value& value) {
-  if (value.kind == json::Kind::null) return Meaning::nothing;
-  if (const auto number = number_of(value))
-    return *number == 1 ? Meaning::on : *number == 0 ? Meaning::off : Meaning::amount;
-  const std::string word = text::lower_case(text::trim(value.text).substr(0, 16));
-  if (is_listed(word, {"true", "on", "yes"})) return Meaning::on;
-  if (is_listed(word, {"false", "off", "no"})) return Meaning::off;
-  return is_listed(word, {"", "unknown", "unavailable", "null", "nan"}) ? Meaning::nothing : Meaning::other;
-}
 
 AlarmName alarm_name_of(std::string_view field) {
   constexpr std::size_t name_bytes_max = 64;

@@ -1,23 +1,14 @@
 #pragma once
 // What the names and values that devices write mean for alarms.
-#include <optional>
-
 #include "common/fleet/alarm_kinds.h"
-#include "common/json/reader.h"
+#include "common/fleet/flag_values.h"
 
 namespace edgelog::ops {
 
-enum class Meaning : std::uint8_t {
-  on,
-  off,
-  amount,   // a number other than 0 and 1
-  nothing,  // null, or a word such as "unavailable"
-  other
-};
-Meaning meaning_of(const json::Value& value);
-// Also of a text that holds only a number.
-std::optional<double> number_of(const json::Value& value);
-bool is_number(const json::Value& value);
+using flag_values::is_number;
+using flag_values::Meaning;
+using flag_values::meaning_of;
+using flag_values::number_of;
 
 struct AlarmName {
   const AlarmKind* kind = nullptr;  // null: the name has nothing to do with alarms

@@ -18,6 +18,22 @@ TEST(HeldDangers, ReadingsAndLesserAlarmsDoNotCount) {
     EXPECT_FALSE(HeldDangers().is_new("hall", event)) << event;
 }
 
+TEST(HeldDangers, AValueMeansWhatItMeansToTheWatch) {
+  for (const char* event : {R"({"smoke":1.0})", R"({"smoke":"ON"})", R"({"water_leak":"Yes"})"})
+    EXPECT_TRUE(HeldDangers().is_new("hall", event)) << event;
+  for (const char* event : {R"({"smoke":"OFF"})", R"({"smoke":"False"})", R"({"smoke":0.0})", R"({"smoke":"clear"})",
+                            R"({"water_leak":"unavailable"})", R"({"gas":"1234.5 m3"})", R"({"gas":{"m3":1}})"})
+    EXPECT_FALSE(HeldDangers().is_new("hall", event)) << event;
+}
+
+TEST(HeldDangers, AFieldThatHasHeldAnAmountRaisesNoneByANumber) {
+  HeldDangers dangers;
+  EXPECT_FALSE(dangers.is_new("garage", R"({"carbon_monoxide":3})"));
+  EXPECT_FALSE(dangers.is_new("garage", R"({"carbon_monoxide":1})"));
+  EXPECT_TRUE(dangers.is_new("hall", R"({"carbon_monoxide":1})"));
+  EXPECT_TRUE(dangers.is_new("garage", R"({"carbon_monoxide":true})"));
+}
+
 TEST(HeldDangers, AStandingDangerCountsOnceAndAPulseEachTime) {
   HeldDangers dangers;
   EXPECT_TRUE(dangers.is_new("hall", R"({"smoke":true})"));
