@@ -88,6 +88,7 @@ void Driver::note_danger(const Assigned& given, const Content& content) {
   if (!dangers_.is_new(content.key, content.value)) return;
   dangers_.add(now().now, given.stream, given.index);
   core_.keep_notes(dangers_.notes());
+  core_.end_linger(given.stream);
   ports_.uplink.set_danger(dangers_.raised_at());
 }
 

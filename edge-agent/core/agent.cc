@@ -202,6 +202,11 @@ bool Agent::knows_identity(std::string_view input, std::uint64_t identity) const
 
 void Agent::expedite(StreamId id) { agent::expedite(parts_->state, parts_->state.stream(id)); }
 
+void Agent::end_linger(StreamId id) {
+  Stream& stream = parts_->state.stream(id);
+  stream.lingers_from = stream.row.next;
+}
+
 void Agent::await_commit(Instant now) {
   Instant& until = parts_->state.pace.awaited_until;
   if (is_gathering()) until = std::min(until, now + awaited_commit_within);

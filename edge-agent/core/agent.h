@@ -85,6 +85,8 @@ class Agent {
   bool knows_identity(std::string_view input, std::uint64_t identity) const;
   // What the stream has taken is an alarm: on flash too it is committed and sent at once. The caller steps Tick.
   void expedite(StreamId);
+  // What the stream has taken does not wait for its `linger`.
+  void end_linger(StreamId);
   // A device awaits the acknowledgement of what is gathered, so on flash too its commit starts soon.
   void await_commit(Instant now);
   // While set, no commit starts, so that a message and the notes about it share one.

@@ -29,7 +29,8 @@ Instant end_of_burst(const Stream& stream, const Lane& lane) {
 }
 
 Instant gathering_end(const State& state, const Stream& stream, const Lane& lane) {
-  if (stream.settings.linger != until_answered) return lane.linger_from + stream.settings.linger;
+  if (stream.settings.linger != until_answered)
+    return lane.unsealed.front().index < stream.lingers_from ? Instant{} : lane.linger_from + stream.settings.linger;
   // An expedited event has a commit anyway. Sealed after the answer, it would need a second one.
   if (is_expedited(stream, lane)) return Instant{};
   if (stream.window.empty()) return end_of_burst(stream, lane);

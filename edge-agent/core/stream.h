@@ -137,6 +137,7 @@ struct Stream {
   // When its topic was erased: by the next list, by the last one, and as far as the stream has dealt with it.
   WallMillis erasure_coming{-1}, erasure_told{-1}, erasure_heeded{-1};
   EventIndex expedited_before{-1};       // see expedite()
+  EventIndex lingers_from{-1};           // see Agent::end_linger()
   bool dirty = false;                    // row differs from what was added to the journal last
   std::map<ProducerId, bool> producers;  // ids known; true: a stranger's
   std::deque<ProducerId> producers_by_age;

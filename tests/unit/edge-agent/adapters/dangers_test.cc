@@ -51,6 +51,23 @@ TEST(Dangers, ADeliveredOneIsNotHeldAgainByARepeatOrARestart) {
   EXPECT_FALSE(bench.uplink.danger);
 }
 
+TEST(Dangers, OneEndsTheLingerOfItsStreamAndLaterReadingsLingerAgain) {
+  Config config;
+  config.defaults.linger = seconds(300);
+  Bench bench("json", config);
+  bench.driver->connected();
+  bench.list_topics({"rooms"});
+  const auto delivers = [&bench](const char* event) {
+    bench.deliver("events/rooms/hall", event);
+    do bench.settle();
+    while (bench.answer_all() > 0);
+    return bench.driver->core().all_acknowledged();
+  };
+  EXPECT_FALSE(delivers(R"({"temperature":21})"));
+  EXPECT_TRUE(delivers(R"({"smoke":true})"));
+  EXPECT_FALSE(delivers(R"({"temperature":22})"));
+}
+
 TEST(Dangers, ItsStreamIsSentBeforeOthers) {
   Bench bench("json");
   bench.uplink.up = false;
