@@ -225,6 +225,7 @@ void Cluster::role_changed(const PartitionId& id, Replica& replica) {
     for (const auto& [node, peer] : state_->peers.all())
       if (!replica.core.votes(node)) state_->claims[node].items.push_back({id, replica.core.claim()});
   }
+  if (id == state_->metadata_id && replica.core.confirmed()) state_->controls_in = replica.core.epoch();
   // What it took is committed when it leads again: nobody has to give up.
   if (!replica.core.changes_voters()) state_->events.leading_changed(id);
 }

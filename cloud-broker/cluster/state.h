@@ -79,6 +79,7 @@ struct Cluster::State {
   std::map<PartitionId, std::pair<Partition*, Replication::Placement>> postponed;
   bool knows_metadata = false;
   Instant awaits_metadata_until{};  // K31
+  LeaderEpoch controls_in{-1};      // K32: the latest epoch in which the shard was told that it leads the metadata
   // Until all have. Under load there may be no moment at which all of them have everything.
   std::set<PartitionId> caught_up;
   std::set<NodeId> accusers;               // say that this broker's data is old, as it says of theirs

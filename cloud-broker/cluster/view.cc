@@ -159,7 +159,8 @@ std::optional<Member> Cluster::member(NodeId node) const {
 Leading Cluster::leading(const PartitionId& partition) const {
   const Replica* const replica = state_->replicas.find(partition);
   if (replica == nullptr || !replica->core.leads() || state_->transfer.fences(partition)) return Leading::no;
-  return replica->core.confirmed() ? Leading::yes : Leading::starting;
+  const bool told = partition != state_->metadata_id || state_->controls_in == replica->core.epoch();  // K32
+  return replica->core.confirmed() && told ? Leading::yes : Leading::starting;
 }
 
 Leader Cluster::leader(const PartitionId& partition) const {

@@ -1,4 +1,6 @@
-// When a client learns that its partitions were created.
+// What clients are told while partitions and the metadata get their leaders.
+#include <set>
+
 #include "common/wire/create_partitions.h"
 #include "common/wire/metadata.h"
 #include "tests/sim/cluster/scenarios/three_brokers.h"
@@ -31,6 +33,26 @@ TEST(NewLeaders, AreKnownToTheBrokerThatReportsTheCreation) {
               wire::ErrorCode::none);
     EXPECT_EQ(partitions_with_a_leader(cluster, node, name), 12);
   }
+}
+
+// After the cut, a broker learns that the topic's record was committed only with the election.
+TEST(NewLeaders, NoBrokerActsAsTheControllerBeforeItKnowsAllTopics) {
+  ThreeBrokers cluster;
+  wire::CreateTopicsRequest create;
+  create.topics.push_back({"doors", 1, brokers, {}, {}});
+  ASSERT_EQ(cluster.call<wire::CreateTopicsResponse>(cluster.at(0), create, 7).topics.at(0).error_code,
+            wire::ErrorCode::none);
+  for (int each = 0; each < brokers; ++each) cluster.at(each).kill(true);
+  for (int each = 0; each < brokers; ++each) cluster.at(each).start();
+
+  std::set<std::int64_t> topics_of_controllers;
+  cluster.pass(seconds(5), [&] {
+    const PartitionId metadata{edgelog::broker::metadata_topic_id, PartitionIndex{0}};
+    for (int each = 0; each < brokers; ++each)
+      if (Node& node = cluster.at(each); node.cluster().leading(metadata) == edgelog::broker::Leading::yes)
+        topics_of_controllers.insert(node.shard().metrics().topics.value());
+  });
+  EXPECT_EQ(topics_of_controllers, std::set<std::int64_t>{1});
 }
 
 TEST(NewLeaders, ARestartedBrokerDoesNotCallARecentTopicUnknown) {

@@ -32,10 +32,10 @@ class ThreeBrokers {
   Net& net() { return net_; }
   SimBucket& bucket() { return bucket_; }
   SimBucket& other_bucket() { return other_bucket_; }
-  void pass(Duration time) {
+  void pass(Duration time, const std::function<void()>& after_each_event = {}) {
     const Instant until = events_.now() + time;
-    while (events_.step(until)) {
-    }
+    while (events_.step(until))
+      if (after_each_event) after_each_event();
   }
   // The brokers lead in turn.
   void create_topic(const std::string& name, int partitions,
