@@ -67,8 +67,10 @@ Instant MqttRetry::over(Instant now, Culprit culprit) {
     if (short_sessions_ < short_sessions_max) failures_ = 0;
     ready_at_ = never;
   }
-  // Each client keeps its place in the round, so the server gets the same even rate whenever it comes back.
-  const Duration least = server_failed_ ? spread() : Duration{0};
+  // Each client keeps its place in the round, so the server gets the same even rate whenever it comes back. A full
+  // listen backlog is silent and soon has room again, so silence earns one more try in the same round.
+  second_try_ = server_failed_ && culprit == Culprit::path && !second_try_;
+  const Duration least{server_failed_ ? spread().value() / (second_try_ ? 10 : 1) : 0};
   const bool takes_place = !server_failed_ && culprit == Culprit::server;
   const Duration place{takes_place ? chance_.between(0, spread().value()) : 0};
   server_failed_ = server_failed_ || takes_place;

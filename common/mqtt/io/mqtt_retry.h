@@ -49,6 +49,7 @@ class MqttRetry {
   std::uint32_t short_sessions_ = 0;  // in a row
   std::uint32_t failures_ = 0;
   bool server_failed_ = false;
+  bool second_try_ = false;   // of this round
   bool unexplained_ = false;  // an attempt failed, and nothing was found wrong
 };
 

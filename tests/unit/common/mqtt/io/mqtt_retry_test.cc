@@ -71,7 +71,17 @@ TEST(MqttRetry, OnlyAFailureOfTheServerMakesItWaitForTheCrowd) {
     retry.over(lost, Culprit::server);
     ASSERT_EQ(retry.give_up_at(lost), never);  // a slow link gets its time
     ASSERT_EQ(retry.head_start(), milliseconds(2500));
-    ASSERT_GE(retry.over(lost, Culprit::path) - lost, seconds(30));  // a server that reboots is silent for a while
+  }
+}
+
+TEST(MqttRetry, SilenceEarnsOneMoreTryInEachRound) {
+  const MqttOptions options{.reconnect_spread = [] { return seconds(60); }};
+  MqttRetry retry(options);
+  const Instant lost{0};
+  retry.over(lost, Culprit::server);
+  for (int round = 0; round < 20; ++round) {
+    ASSERT_LE(retry.over(lost, Culprit::path) - lost, options.backoff_max);
+    ASSERT_GE(retry.over(lost, Culprit::path) - lost, seconds(60));  // a server that reboots is silent for a while
   }
 }
 
