@@ -96,7 +96,7 @@ class Tracking {
     if (published) return;
     publishing_due_ = io::boottime_now() + saving_period;
     LOG(warning,
-        "cannot tell `edgelog query` of replaced meters: {}; if a right is missing, repeat `edgelog user add` with "
+        "cannot tell queries of replaced meters: {}; if a right is missing, repeat `edgelog user add` with "
         "--role watch; retrying",
         published.error().what);
   }

@@ -295,11 +295,13 @@ void RunningCounter::book(std::size_t index, Step step) {
   if (step.in_doubt()) booked.doubt = step.doubt;
 }
 
-std::vector<Step> steps_of(std::span<const Reading> readings, std::size_t first_own, std::string_view field) {
+std::vector<Step> steps_of(std::span<const Reading> readings, std::size_t first_own, std::string_view field,
+                           std::span<const Replacement> replacements) {
   ASSERT(first_own <= readings.size());
   std::vector<Step> steps(readings.size() - first_own);
   if (steps.empty()) return steps;
-  RunningCounter counter(field, first_own, [&](std::size_t index) -> Step& { return steps[index - first_own]; });
+  RunningCounter counter(
+      field, first_own, [&](std::size_t index) -> Step& { return steps[index - first_own]; }, replacements);
   for (const Reading& reading : readings) counter.add(reading);
   counter.finish();
   return steps;

@@ -7,6 +7,8 @@
 #include <string_view>
 #include <vector>
 
+#include "common/meter/replacement.h"
+
 namespace edgelog::meter {
 
 // A period needs so many earlier readings other than 0, and at most as many zeros among them.
@@ -39,6 +41,7 @@ struct Step {
 // Gives one step for each reading from `first_own` on. Times ascend, and values are finite. The readings before
 // `first_own` are those of a closed period: what a later reading changes about them goes to that later reading's step.
 // The end of the name `field` tells the unit.
-std::vector<Step> steps_of(std::span<const Reading> readings, std::size_t first_own, std::string_view field);
+std::vector<Step> steps_of(std::span<const Reading> readings, std::size_t first_own, std::string_view field,
+                           std::span<const Replacement> replacements = {});
 
 }  // namespace edgelog::meter

@@ -12,19 +12,29 @@ namespace {
 
 constexpr std::string_view replacements_prefix = "/meter/";
 
-std::string replacements_key(const Meter& meter) {
-  return fmt::format("{}{:016x}", replacements_prefix,
-                     uplink::sha256_prefix(fmt::format("{}/{}/{}", meter.topic, meter.field, meter.key)));
-}
-
-std::string replacements_value(const meter::Replacements& replaced) {
+std::string replacements_value(const std::string& topic, const meter::Replacements& replaced) {
   return document([&](Document& out) {
     out.put("v", 1);
+    out.put("topic", topic);
     out.put_rows("replaced", replaced, [&out](const meter::Replacement& one) { put_replacement(out, one); });
   });
 }
 
 }  // namespace
+
+std::string replacements_key(const Meter& meter) {
+  return fmt::format("{}{:016x}", replacements_prefix,
+                     uplink::sha256_prefix(fmt::format("{}/{}/{}", meter.topic, meter.field, meter.key)));
+}
+
+std::optional<ListedReplacements> parse_replacements(std::string_view key, std::string_view value) {
+  if (!key.starts_with(replacements_prefix)) return std::nullopt;
+  json::Reader reader;
+  const Object told = Object::parse(reader, value);
+  ListedReplacements listed{told.text("topic"), {}};
+  for (const json::Object& one : told.objects("replaced")) listed.replaced.push_back(replacement_in(one));
+  return listed;
+}
 
 // Apache Kafka hides the topic from a login that may not read it. Only asking by name tells that from an empty list.
 Result<ReplacementList> ReplacementList::read(const Cluster& like) {
@@ -32,13 +42,12 @@ Result<ReplacementList> ReplacementList::read(const Cluster& like) {
   options.shows = {};
   Cluster cluster(std::move(options));
   ReplacementList list;
-  json::Reader reader;
   const Reader::Visit take = [&](const EventView& record) {
-    if (!record.key().starts_with(replacements_prefix)) return true;
+    auto listed = parse_replacements(record.key(), record.value());
+    if (!listed) return true;
     const std::string key(record.key());
     list.by_record_key_.erase(key);
-    for (const json::Object& one : Object::parse(reader, record.value()).objects("replaced"))
-      list.by_record_key_[key].push_back(replacement_in(one));
+    if (!listed->replaced.empty()) list.by_record_key_[key] = std::move(listed->replaced);
     return true;
   };
   Status read = cluster.retrying([&cluster] { return cluster.refresh(undone_topic); });
@@ -61,7 +70,7 @@ Status ReplacementList::publish(Cluster& cluster, const MeterMarks& marks) {
       if (std::ranges::equal(marked.replaced, published->of(meter)))
         changes.erase(replacements_key(meter));
       else if (!marked.replaced.empty())
-        changes[replacements_key(meter)] = replacements_value(marked.replaced);
+        changes[replacements_key(meter)] = replacements_value(meter.topic, marked.replaced);
     }
   if (changes.empty()) return Ok{};
   TRY(ensure_table(cluster, undone_topic));

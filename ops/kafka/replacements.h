@@ -6,6 +6,16 @@
 
 namespace edgelog::ops {
 
+// The value of one record: all replacements of one meter. A tombstone has neither member.
+struct ListedReplacements {
+  std::string topic;
+  meter::Replacements replaced;
+};
+
+std::string replacements_key(const Meter& meter);
+// Nothing if the record of edgelog.undone is of another kind.
+std::optional<ListedReplacements> parse_replacements(std::string_view key, std::string_view value);
+
 class ReplacementList {
  public:
   // It has a connection of its own.

@@ -23,7 +23,7 @@ std::vector<meter::Reading> last_readings(std::span<const StoredRow> earlier, st
 
 // One for each row, also for those without a reading.
 std::vector<meter::Step> steps_of(std::span<const StoredRow> rows, const Source& source, std::size_t field,
-                                  std::vector<meter::Reading> readings) {
+                                  std::vector<meter::Reading> readings, const FindReplacements& find) {
   const std::size_t first_own = readings.size();
   std::vector<std::size_t> places;
   for (std::size_t i = 0; i < rows.size(); ++i)
@@ -31,7 +31,8 @@ std::vector<meter::Step> steps_of(std::span<const StoredRow> rows, const Source&
       readings.push_back({rows[i].time(), *value});
       places.push_back(i);
     }
-  std::vector<meter::Step> found = meter::steps_of(readings, first_own, source.declared[field].name);
+  const auto replacements = find ? find(source, rows.front().row.key, field) : std::span<const meter::Replacement>();
+  std::vector<meter::Step> found = meter::steps_of(readings, first_own, source.declared[field].name, replacements);
   if (found.size() == rows.size()) return found;
   std::vector<meter::Step> steps(rows.size());
   for (std::size_t i = 0; i < found.size(); ++i) steps[places[i]] = found[i];
@@ -60,14 +61,14 @@ void add_step_cells(std::string& cells, const meter::Step& step) {
   add_cell(cells, std::int64_t{step.in_doubt()});
 }
 
-Status pass_on_with_counters(const Source& source, std::span<const StoredRow> rows, Millis window, const TakeRow& take,
-                             std::uint64_t& doubts) {
+Status pass_on_with_counters(const Source& source, std::span<const StoredRow> rows, Millis window,
+                             const FindReplacements& find, const TakeRow& take, std::uint64_t& doubts) {
   const auto first = std::ranges::lower_bound(rows, window, {}, &StoredRow::time);
   const std::span<const StoredRow> earlier(rows.begin(), first), own(first, rows.end());
   if (own.empty()) return Ok{};
   std::vector<std::vector<meter::Step>> counters;
   for (const std::size_t field : source.counters)
-    counters.push_back(steps_of(own, source, field, last_readings(earlier, field)));
+    counters.push_back(steps_of(own, source, field, last_readings(earlier, field), find));
   std::string cells;
   for (std::size_t i = 0; i < own.size(); ++i) {
     if (own[i].before_start) continue;

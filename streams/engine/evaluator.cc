@@ -160,7 +160,7 @@ bool Evaluator::may_start_window(WindowStore& store, Millis window) const {
 Status Evaluator::note_baseline(WindowStore& earlier, WindowStore& store, Millis window) {
   const std::size_t dead_letters = outbox_.dead_letters.size();
   const Rejections rejections = rejections_;
-  auto results = results_of(earlier, window, end_of_time);
+  auto results = results_of(earlier, window, end_of_time, former_replacements_);
   if (!results) return results.error();
   outbox_.dead_letters.resize(dead_letters);
   rejections_ = rejections;
@@ -194,10 +194,11 @@ void Evaluator::add_window_members(std::vector<Output>& results, Millis window, 
   for (Output& result : results) result.value.replace(result.value.size() - 1, 1, closed ? final_ending : early_ending);
 }
 
-Result<std::vector<Output>> Evaluator::results_of(WindowStore& store, Millis window, Millis known_until) {
+Result<std::vector<Output>> Evaluator::results_of(WindowStore& store, Millis window, Millis known_until,
+                                                  const FindReplacements& find) {
   std::vector<Output> results;
   const auto run = [&](const BadRows::Rows& rows) { return run_rows(rows, store, window, results); };
-  const BadRows::Rows all = [&](const BadRows::Take& take) { return store.read(window, known_until, take); };
+  const BadRows::Rows all = [&](const BadRows::Take& take) { return store.read(window, known_until, take, find); };
   BadRows bad({all, run,
                [&](std::size_t source, const Row& row, const std::string& reason) {
                  reject({.source = source, .partition = row.partition, .offset = row.offset, .key = row.key}, reason);
@@ -215,7 +216,7 @@ Result<std::vector<Output>> Evaluator::results_of(WindowStore& store, Millis win
 }
 
 Status Evaluator::write_window(WindowStore& store, Millis window, Millis known_until, const KeyFilter& only) {
-  auto results = results_of(store, window, known_until);
+  auto results = results_of(store, window, known_until, replacements_);
   if (!results) return results.error();
   KeyFilter wanted = only;
   std::set<std::string, std::less<>> dependent;

@@ -50,6 +50,11 @@ class Evaluator {
   // From now on, run_record() may keep a record for a batch. Call run_batch() before a commit or a change of a table.
   void use_batches() { batches_ = true; }
   Status run_batch();
+  // consumption() obeys `present`. A baseline has `former`, so a replacement changes only the keys that depend on it.
+  void use_replacements(FindReplacements present, FindReplacements former) {
+    replacements_ = std::move(present);
+    former_replacements_ = std::move(former);
+  }
   Status run_window(WindowStore& store, Millis window);
   // A table may have changed since the window was written, and that must not change results on which its late rows have
   // no bearing. So this notes in `store` what `earlier` gives, which lacks those rows, and the next correct_window()
@@ -80,7 +85,8 @@ class Evaluator {
   Status run_alone(const Event& event, const Row& row);
   Status write_window(WindowStore& store, Millis window, Millis known_until,
                       const KeyFilter& only = {});  // end_of_time: it is closed
-  Result<std::vector<Output>> results_of(WindowStore& store, Millis window, Millis known_until);
+  Result<std::vector<Output>> results_of(WindowStore& store, Millis window, Millis known_until,
+                                         const FindReplacements& find);
   void add_window_members(std::vector<Output>& results, Millis window, bool closed) const;
   Status run_rows(const BadRows::Rows& rows, const WindowStore& store, Millis window, std::vector<Output>& results);
   Status remember_from(std::size_t first_result);
@@ -89,6 +95,7 @@ class Evaluator {
   Select& select_;
   Decoder decoder_;
   Relay relay_{query_};
+  FindReplacements replacements_, former_replacements_;
   std::string cells_;
   bool batches_ = false;
   RecordBatch batch_;

@@ -1,7 +1,6 @@
 #include "streams/engine/view.h"
 
 #include <algorithm>
-#include "streams/engine/counter_columns.h"
 
 namespace edgelog::streams {
 namespace {
@@ -61,7 +60,7 @@ Status View::read_panes(Span panes, Take take) {
   return Ok{};
 }
 
-Status View::read(Millis window, Millis known_until, const TakeRow& take) {
+Status View::read(Millis window, Millis known_until, const FindReplacements& find, const TakeRow& take) {
   const Span span{window - source_.before, query_.windows.end_of(window) + source_.after, known_until};
   const Span panes{query_.windows.pane_of(span.from), span.to};
   bool needs_sorting = memory_span_ > 0;
@@ -70,14 +69,14 @@ Status View::read(Millis window, Millis known_until, const TakeRow& take) {
     needs_sorting |= part->second.revised;
     bytes += RowSorter::bytes_for(part->second.rows, part->second.bytes);
   }
-  if (needs_sorting) return read_sorted(span, bytes, take);
+  if (needs_sorting) return read_sorted(span, bytes, find, take);
   return read_panes(panes, [&](const StoredRow& row) -> Status {
     return source_.around && (row.time() < span.from || row.time() >= span.to) ? Ok{} : take(index_, row.row);
   });
 }
 
 // Rows that do not fit into a quarter of `memory` are read in several passes, each for a share of the keys.
-Status View::read_sorted(Span span, std::size_t bytes, const TakeRow& take) {
+Status View::read_sorted(Span span, std::size_t bytes, const FindReplacements& find, const TakeRow& take) {
   const Millis first_pane = query_.windows.pane_of(span.from);
   if (memory_span_ > 0) TRY(advance_recent(first_pane));
   const std::size_t passes = 1 + (bytes + dropped_.bytes() + recent_.bytes()) / (query_.memory / 4);
@@ -93,7 +92,7 @@ Status View::read_sorted(Span span, std::size_t bytes, const TakeRow& take) {
     TRY(read_panes({first_pane, span.to}, add_if_due));
     TRY(sorter.drain([&](std::span<const StoredRow> rows) {
       return source_.counters.empty() ? pass_on(rows, span, take)
-                                      : pass_on_with_counters(source_, rows, span.from, take, steps_in_doubt_);
+                                      : pass_on_with_counters(source_, rows, span.from, find, take, steps_in_doubt_);
     }));
   }
   return Ok{};

@@ -4,7 +4,7 @@
 #include <map>
 #include <utility>
 
-#include "common/meter/counter.h"
+#include "streams/engine/counter_columns.h"
 #include "streams/engine/last_rows.h"
 #include "streams/engine/row_sorter.h"
 #include "streams/query/scratch.h"
@@ -17,7 +17,7 @@ class View {
 
   Status add(Millis pane, const StoredRow& row);
   // The order of a key's rows does not depend on the order in which partitions were read.
-  Status read(Millis window, Millis known_until, const TakeRow& take);
+  Status read(Millis window, Millis known_until, const FindReplacements& find, const TakeRow& take);
   // Keeps what `window` and later ones need.
   Status drop_before(Millis window);
   Status spill(Scratch& scratch);
@@ -42,7 +42,7 @@ class View {
   Parts::iterator first_part(Millis pane) { return parts_.lower_bound({pane, INT32_MIN}); }
   template <class Take>
   Status read_panes(Span panes, Take take);
-  Status read_sorted(Span span, std::size_t bytes, const TakeRow& take);
+  Status read_sorted(Span span, std::size_t bytes, const FindReplacements& find, const TakeRow& take);
   Status pass_on(std::span<const StoredRow> rows, Span span, const TakeRow& take) const;
   Status advance_recent(Millis pane);
   Status check_memory() const;

@@ -20,9 +20,9 @@ Status WindowStore::add(Millis pane, const StoredRow& row, bool started) {
   return views_[row.source].add(pane, earlier);
 }
 
-Status WindowStore::read(Millis window, Millis known_until, const TakeRow& take) {
+Status WindowStore::read(Millis window, Millis known_until, const TakeRow& take, const FindReplacements& find) {
   if (query_.session) TRY(sessions_.read(window, take));
-  for (View& view : views_) TRY(view.read(window, known_until, take));
+  for (View& view : views_) TRY(view.read(window, known_until, find, take));
   return Ok{};
 }
 

@@ -19,7 +19,7 @@ class WindowStore {
   Status add(Millis pane, const StoredRow& row, bool started);
   // Gives the rows that the window sees. While nothing is added, they come in the same order each time. No row's
   // until_ms is later than `known_until`.
-  Status read(Millis window, Millis known_until, const TakeRow& take);
+  Status read(Millis window, Millis known_until, const TakeRow& take, const FindReplacements& find = {});
   WrittenResults& written() { return written_; }
   // What the SELECT gives today without a window's late rows; see Evaluator::note_baseline().
   WrittenResults& baseline() { return baseline_; }

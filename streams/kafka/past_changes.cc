@@ -56,6 +56,14 @@ bool PastChanges::is_being_withdrawn(std::size_t input, const Event& event) {
   return admits_import(input, event) && !is_obeyed(erased_by) && !is_obeyed(list_.entry_of_import(event.import));
 }
 
+void PastChanges::give_replacements_to(Evaluator& evaluator) const {
+  const auto before = [this](std::int64_t entry, const Source& source, std::string_view key, std::size_t field) {
+    return list_.replacements_before(entry, {std::string(key), source.topic, source.declared[field].name});
+  };
+  evaluator.use_replacements([this, before](const auto&... meter) { return before(taken_, meter...); },
+                             [this, before](const auto&... meter) { return before(obeyed_, meter...); });
+}
+
 bool PastChanges::is_recent() const { return io::boottime_now() < recent_until_; }
 
 void PastChanges::note_stale(Range times) {
@@ -79,11 +87,13 @@ void PastChanges::withdraw(Engine& engine, Range times) {
 // A query without windows passes imports on, so the import's own topic may lie anywhere before this query.
 void PastChanges::take_period(Engine& engine, const UndoneList::Change& change) {
   const bool reads_topic = std::ranges::count(query_.sources, change.topic, &Source::topic) > 0;
-  if (change.is_import) {
+  if (change.kind == UndoneList::Change::Kind::import) {
     if (wants_imports_ && (reads_topic || task_.environment.links()->passes_records_to(query_.name, change.topic)))
       withdraw(engine, change.times);
   } else if (reads_topic) {
-    withdraw(engine, has_time_field(query_, change.topic) ? until_now(0) : change.times);
+    const bool has_other_times =
+        change.kind == UndoneList::Change::Kind::erasure && has_time_field(query_, change.topic);
+    withdraw(engine, has_other_times ? until_now(0) : change.times);
   }
 }
 

@@ -1,6 +1,7 @@
 #pragma once
 // Decides which records count: no erased one, and none of an undone import. If results have counted such a record
-// already, it has them computed again, or notes that this is impossible. One thread.
+// already, it has them computed again, or notes that this is impossible. It does the same for a replaced meter. One
+// thread.
 //
 // An entry of the list is *taken* once its windows are dirty, and *obeyed* once they are corrected. Checkpoints store
 // how far both have come, and `edgelog erase` waits for the second.
@@ -29,6 +30,8 @@ class PastChanges {
   // The records of a replay whose windows are not corrected yet, by input and offset. Their results lack them.
   std::set<std::pair<std::size_t, std::int64_t>>& replayed() { return replayed_; }
   const UndoneList& list() const { return list_; }
+  // Makes consumption() follow the entries that are taken. The evaluator computes no window after this object's end.
+  void give_replacements_to(Evaluator& evaluator) const;
 
   // Acts on the list's new entries. True if the engine, a table or previous() has data that they take back: the caller
   // then has to commit at once, and start the task again.

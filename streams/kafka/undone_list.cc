@@ -4,6 +4,7 @@
 #include <set>
 
 #include "common/io/loop.h"
+#include "common/text/iso8601.h"
 #include "common/uplink/names.h"
 #include "ops/kafka/undone_entries.h"
 
@@ -68,15 +69,43 @@ bool UndoneList::concerns(const std::string& topic) const {
          std::ranges::count(query_.tables, topic, &TableSpec::topic) > 0;
 }
 
+// A record has all replacements of its meter, so only the record before it tells which were added or taken back.
+void UndoneList::take_replacements(const Record& record, const ops::ListedReplacements& listed) {
+  if (query_.silence == 0) return;
+  auto& entries = replacements_[std::string(*record.key)];
+  entries.erase(entries.lower_bound(record.offset), entries.end());  // The list may be read again.
+  const auto note_difference = [&](const ops::ListedReplacements& all, const meter::Replacements& except) {
+    for (const meter::Replacement& one : all.replaced)
+      if (std::ranges::count(except, one) == 0 && text::is_calendar_time(one.at_ms))
+        changes_.push_back({record.offset, Change::Kind::replacement, all.topic, {one.at_ms, one.at_ms + 1}});
+  };
+  const ops::ListedReplacements former = entries.empty() ? ops::ListedReplacements{} : entries.rbegin()->second;
+  note_difference(listed, former.replaced);
+  note_difference(former, listed.replaced);
+  entries.emplace(record.offset, listed);
+}
+
+std::span<const meter::Replacement> UndoneList::replacements_before(std::int64_t entry, const ops::Meter& meter) const {
+  if (replacements_.empty()) return {};
+  const auto entries = replacements_.find(ops::replacements_key(meter));
+  if (entries == replacements_.end()) return {};
+  const auto next = entries->second.lower_bound(entry);
+  if (next == entries->second.begin()) return {};
+  return std::prev(next)->second.replaced;
+}
+
 void UndoneList::take(const Record& record) {
   using enum ops::UndoneEntry::Kind;
+  if (const auto listed = ops::parse_replacements(record.key.value_or(""), record.value.value_or("")))
+    return take_replacements(record, *listed);
   const ops::UndoneEntry entry = ops::parse_undone_entry(record.key.value_or(""), record.value.value_or(""));
   has_replays_ |= entry.kind == replay && record.key->find(query_.name) != std::string_view::npos;
   if (entry.kind == import)
     imports_.try_emplace(static_cast<std::uint32_t>(entry.producer), record.offset);
   else if (!concerns(entry.topic))
     return;
-  Change change{record.offset, entry.kind == import, entry.topic, {std::max<Millis>(entry.from_ms, 0), entry.to_ms}};
+  const auto kind = entry.kind == import ? Change::Kind::import : Change::Kind::erasure;
+  Change change{record.offset, kind, entry.topic, {std::max<Millis>(entry.from_ms, 0), entry.to_ms}};
   for (const ops::ErasedPlace& each : entry.places) {
     const Place place{entry.topic, static_cast<std::int32_t>(each.partition)};
     erased_[place].add(each.offset, each.time_ms, record.offset);

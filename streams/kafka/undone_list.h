@@ -1,11 +1,12 @@
 #pragma once
-// Follows edgelog.undone for one query: the undone imports, and the places of erased records in the topics that it
-// reads or writes. A list that does not exist, or that the login may not read, is empty. One thread.
+// Follows edgelog.undone for one query: the undone imports, the replaced meters, and the places of erased records in
+// the topics that it reads or writes. A list that does not exist, or that the login may not read, is empty. One thread.
 #include <map>
 #include <string>
 #include <utility>
 #include <vector>
 
+#include "ops/kafka/replacements.h"
 #include "streams/kafka/side_topic.h"
 
 namespace edgelog::streams {
@@ -35,10 +36,11 @@ class UndoneList {
  public:
   // An entry after which results may have to change.
   struct Change {
+    enum class Kind : std::uint8_t { erasure, import, replacement };
     std::int64_t entry = 0;
-    bool is_import = false;
+    Kind kind = Kind::erasure;
     std::string topic;
-    Range times;  // of an import, or of the rows that a lake has erased
+    Range times;  // of an import, of a replacement, or of the rows that a lake has erased
     RecordPlaces places = {};
   };
 
@@ -59,12 +61,15 @@ class UndoneList {
   bool hides(const KafkaReader& reader, const Record& record) const;
   // The entry that has undone the import.
   std::int64_t entry_of_import(std::string_view id);
+  // The meter's replacements, as the entries before `entry` give them.
+  std::span<const meter::Replacement> replacements_before(std::int64_t entry, const ops::Meter& meter) const;
 
  private:
   static constexpr const char* name = "edgelog.undone";
 
   Status read_if_grown(rd_kafka_t* asker, const std::atomic<bool>& stop);
   void take(const Record& record);
+  void take_replacements(const Record& record, const ops::ListedReplacements& listed);
   bool concerns(const std::string& topic) const;
 
   const Query& query_;
@@ -73,6 +78,7 @@ class UndoneList {
   Instant next_read_{};
   std::map<Place, ErasedOffsets> erased_;
   std::map<std::uint32_t, std::int64_t> imports_;  // by the bits of a producer id that stem from the import's id
+  std::map<std::string, std::map<std::int64_t, ops::ListedReplacements>> replacements_;  // by key and entry
   std::vector<Change> changes_;
   std::string last_id_;
   std::uint32_t last_bits_ = 0;

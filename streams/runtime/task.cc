@@ -82,7 +82,8 @@ Status Task::start_replays(const std::vector<Checkpoint>& checkpoints, bool is_n
 }
 
 Status Task::start_engine(const std::vector<Checkpoint>& checkpoints, LakeStart& lake, bool is_new) {
-  changes_.emplace(task_, undone_, select_->uses_previous(), checkpoints, is_new, stop_);
+  changes_.emplace(task_, undone_, select_->uses_previous(), checkpoints, is_new, stop_)
+      .give_replacements_to(*evaluator_);
   engine_.emplace(*evaluator_, checkpoints, task_.environment.data,
                   [this] { return retention_.correctable_from(*engine_, lake_); });
   engine_->read_in_passes(backlog_);

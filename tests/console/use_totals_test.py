@@ -166,6 +166,8 @@ def test_a_replacement_of_a_monthly_meter_is_flagged_until_both_readings_make_it
     sql = f"SELECT sum(consumption(energy_wh)) / 1000 AS kwh FROM energy WHERE site = '{site}'"
     flags = '--from', '2025-03-01', '--to', '2025-04-01', '--zone', 'Europe/Amsterdam', '--json'
     assert json.loads(estate.edgelog('query', sql, *flags, user=f'reader-{first}')) == {'kwh': 1000}
+    listed = [json.loads(row)['value'] for row in estate.edgelog('consume', 'edgelog.undone', '--json').splitlines()]
+    assert {one['topic'] for one in listed if one and 'replaced' in one} == {'energy'}, 'continuous queries go by it'
     assert mark(site, replaced_ms=ms('2025-03-16'), set=False) == 200
     assert json.loads(estate.edgelog('query', sql, *flags)) != {'kwh': 1000}
 

@@ -1,0 +1,81 @@
+"""Running queries obey the replacements of meters that `edgelog watch` lists in edgelog.undone."""
+
+import hashlib
+
+from tests.streams import live
+from tests.streams.buildings import DAY, HOUR
+from tests.streams.past_test import TODAY, Marked
+from tests.streams.stage import eventually
+
+USE = 'SELECT key, sum(consumption(energy_wh)) AS n FROM t GROUP BY key'
+BILLS = """SELECT t.key, sum(consumption(energy_wh) * price) AS n FROM t JOIN prices ON meter = t.key
+           GROUP BY t.key HAVING n > 0"""
+FIELDS = 'from.t.energy_wh = "number"'
+FIRST, SECOND = TODAY - 4 * DAY, TODAY - 3 * DAY
+REPLACED = {'replaced_ms': SECOND + HOUR, 'old_last': 150, 'new_first': 5000}
+
+
+class Replacements(live.TestCase):
+    def setUp(self) -> None:
+        """The meter ams/1 is replaced by one with a higher reading, which looks like use."""
+        super().setUp()
+        self.stage = self.open_stage(self.open_log())
+        self.stage.topic('t')
+        self.stage.topic('edgelog.undone', **{'cleanup.policy': 'compact'})
+        times = FIRST + HOUR, FIRST + 2 * HOUR, SECOND + 2 * HOUR
+        for at, replaced, other in zip(times, (100, 110, 5020), (10, 11, 13), strict=True):
+            self.stage.send('t', {'energy_wh': replaced}, at, key='ams/1')
+            self.stage.send('t', {'energy_wh': other}, at, key='ams/2')
+
+    def record(self, *replaced: dict[str, int]) -> None:
+        key = '/meter/' + hashlib.sha256(b't/energy_wh/ams/1').hexdigest()[:16]
+        self.stage.send('edgelog.undone', {'v': 1, 'topic': 't', 'replaced': replaced} if replaced else None, key=key)
+        self.stage.flush()
+
+    def set_price(self, price: int) -> None:
+        (self.stage.dir / 'new').write_text(f'meter,price\nams/1,{price}\nams/2,{price}\n')
+        (self.stage.dir / 'new').rename(self.stage.dir / 'prices.csv')
+
+    @staticmethod
+    def days(step: int) -> dict[tuple[str, int], int]:
+        return {('ams/1', FIRST): 10, ('ams/1', SECOND): step, ('ams/2', FIRST): 1, ('ams/2', SECOND): 2}
+
+    def test_a_new_query_counts_only_the_rest_of_the_old_meter_and_the_start_of_the_new(self) -> None:
+        self.record(REPLACED)
+        self.stage.query('days', USE, FIELDS, 'window = "1d"')
+        self.stage.start()
+        days = Marked(self.stage, 'days')
+        eventually(days.sums, self.days(60), 60)
+        self.assertEqual(len(days.records), 4)
+
+    def test_closed_and_open_windows_follow_a_replacement_and_its_removal_without_alarms(self) -> None:
+        self.stage.query('days', USE, FIELDS, 'window = "1d"', 'alarm = "Used"', 'start = "earliest"')
+        self.stage.query('total', USE, FIELDS, 'window = "1200mo"', 'early = "100ms"')
+        instance = self.stage.start()
+        days, total = Marked(self.stage, 'days'), Marked(self.stage, 'total')
+
+        def await_step(step: int) -> None:
+            eventually(lambda: (days.sums(), total.sums()), (self.days(step), {('ams/1', 0): 10 + step, ('ams/2', 0): 3}), 60)
+
+        await_step(4910)
+        self.record(REPLACED)
+        await_step(60)
+        instance.stop()
+        self.record()
+        instance.start()
+        await_step(4910)
+        self.assertEqual(days.marks[4:], [{'edgelog.again'}] * 2)
+
+    def test_a_replacement_reprices_no_other_result_and_retracts_one_that_rested_on_the_jump(self) -> None:
+        self.set_price(1)
+        self.stage.query('bills', BILLS, FIELDS, 'window = "1d"', 'tables.prices = "prices.csv"')
+        instance = self.stage.start()
+        bills = Marked(self.stage, 'bills')
+        eventually(bills.sums, self.days(4910), 60)
+        instance.stop()
+        self.set_price(2)
+        instance.start()
+        self.record(REPLACED)
+        eventually(bills.sums, self.days(120), 60)
+        self.record(REPLACED | {'old_last': 110, 'new_first': 5020})
+        eventually(bills.sums, {place: n for place, n in self.days(0).items() if n}, 60)
