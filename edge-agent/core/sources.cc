@@ -21,6 +21,20 @@ std::int64_t ahead(std::int64_t last, std::int64_t number, std::int64_t modulus)
   return distance > modulus / 2 ? distance - modulus : distance;
 }
 
+// The latest holes that a source's remembered numbers leave before `last`.
+std::vector<Sources::Verdict> holes_among(const auto& recent, std::int64_t last) {
+  std::vector<std::int64_t> numbers{last};
+  for (const auto& seen : recent)
+    if (seen.number >= 0 && seen.number < last) numbers.push_back(seen.number);
+  std::ranges::sort(numbers);
+  std::vector<Sources::Verdict> holes;
+  for (std::size_t i = 1; i < numbers.size(); ++i)
+    if (const std::int64_t missing = numbers[i] - numbers[i - 1] - 1; missing > 0)
+      holes.push_back({Sources::Judgement::hole, numbers[i - 1] + 1, numbers[i] - 1, missing});
+  if (holes.size() > source_holes_max) holes.erase(holes.begin(), holes.end() - source_holes_max);
+  return holes;
+}
+
 }  // namespace
 
 void Sources::open(const Persisted& persisted) {
@@ -42,8 +56,10 @@ void Sources::open(const Persisted& persisted) {
     recent[slot] = {row.number, row.payload_hash};
   }
   for (auto& [name, device] : devices_)
-    if (const auto last = device.incarnations.find(""); last != device.incarnations.end())
+    if (const auto last = device.incarnations.find(""); last != device.incarnations.end()) {
       device.next_slot = slot_behind(device.recent, last->second.last, last->second.used);
+      device.holes = holes_among(device.recent, last->second.last);
+    }
 }
 
 // `used` names the slot that was written last; see take(). Versions before 0.9 did not store it: there it is one that

@@ -28,7 +28,7 @@ class Sources {
     std::int64_t missing = 0;
   };
   Verdict judge(const Taken&) const;
-  // Whether a gap of this run has named the message's number.
+  // Whether the source has skipped the message's number. After a restart, only its remembered numbers tell that.
   bool fills_hole(const Taken&) const;
   // It is taken: its number is the source's last.
   void take(const Taken&, const Config&);

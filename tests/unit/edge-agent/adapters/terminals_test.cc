@@ -33,6 +33,12 @@ struct Terminal : Bench {
   void enter(std::initializer_list<int> serials, int second = 0) {
     for (const int serial : serials) post(hikvision_entry(serial, "", second));
   }
+  void restart() {
+    settle();
+    Config config;
+    config.agent = "edge-1";
+    open(topic.substr(0, topic.find('/')), config);
+  }
   std::vector<std::string> gaps() {
     settle(milliseconds(0));
     driver->hurry();
@@ -128,9 +134,7 @@ TEST(Terminals, ALongReplayAfterARestartOfTheAgentAddsNothing) {
   Terminal terminal;
   for (int serial = 1; serial <= 200; ++serial) terminal.enter({serial});
   EXPECT_THAT(terminal.stored(), SizeIs(200));
-  Config config;
-  config.agent = "edge-1";
-  terminal.open("hikvision", config);
+  terminal.restart();
   for (int serial = 1; serial <= 201; ++serial) terminal.enter({serial});
   EXPECT_THAT(terminal.gaps(), IsEmpty());
   EXPECT_THAT(terminal.stored(), ElementsAre(HasSubstr(R"("serialNo":201)")));
@@ -164,6 +168,26 @@ TEST(Terminals, StoredEventsBetweenLiveOnesMakeNoFurtherGaps) {
   Terminal first_contact;
   first_contact.enter({300, 101, 102, 301, 103, 302});
   EXPECT_THAT(first_contact.gaps(), IsEmpty());
+}
+
+TEST(Terminals, StoredEventsFillTheirHoleAcrossRestartsOfTheAgent) {
+  Terminal terminal;
+  terminal.enter({100, 300});
+  for (const int first : {101, 201}) {
+    terminal.restart();
+    for (int serial = first; serial < first + 99; ++serial) terminal.enter({serial});
+  }
+  terminal.enter({301});
+  EXPECT_THAT(terminal.gaps(), ElementsAre("101-299", "late 101-199", "late 201-299"));
+}
+
+TEST(Terminals, ANewCountFillsNoHoleOfTheOldOneAfterARestart) {
+  Terminal terminal;
+  terminal.enter({1, 4});
+  terminal.enter({1}, 30);
+  terminal.restart();
+  terminal.enter({2, 3}, 30);
+  EXPECT_THAT(terminal.gaps(), ElementsAre("2-3"));
 }
 
 TEST(Terminals, ANewCountFillsNoHoleOfTheOldOne) {
