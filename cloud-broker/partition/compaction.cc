@@ -84,7 +84,7 @@ Segment PartitionLog::segment_of(const Replacement& replacement) {
 }
 
 // The new file is durable. It takes the place of the old ones unless they changed meanwhile, or somebody copies the log
-// again and may have read a value whose tombstone is gone from it.
+// again and may have read a value whose tombstone is gone from it. A planned truncation holds an old file's size.
 void PartitionLog::swap_in(const Replacement& replacement) {
   const disklog::SegmentInfo& info = replacement.info;
   const std::vector<std::uint32_t>& versions = replacement.versions;
@@ -96,7 +96,7 @@ void PartitionLog::swap_in(const Replacement& replacement) {
   }
   const bool same = !removed_ && pass_.kept_by_all <= kept_by_all() && count == versions.size() &&
                     first != segments_.end() && std::next(first, static_cast<std::ptrdiff_t>(count)) != segments_.end();
-  if (!same || !why_damaged_.empty()) {
+  if (!same || !why_damaged_.empty() || truncating()) {
     pass_.whole = false;
     if (!removed_) context_.doomed.push_back(segment_path(info));
     return;

@@ -282,6 +282,37 @@ TEST(Replication, NoProducerIsForgottenWhileATruncationIsOnItsWay) {
   EXPECT_EQ(node.log().log().producers().snapshot(), producers);
 }
 
+TEST(Replication, NoSegmentIsCompactedWhileATruncationIsOnItsWay) {
+  Node node;
+  Partition& log = node.log();
+  log.set_settings({.cleanup_compact = true, .segment_bytes = 4'000});
+  log.begin_epoch(LeaderEpoch{1}, three);
+  testing::BatchSpec spec;
+  spec.key = "the same";
+  spec.value_bytes = 300;
+  while (log.log().segments().size() < 2) {
+    ASSERT_EQ(node.append(log, spec).error, 0);
+    node.commit();
+  }
+  const Offset closed_end = log.log().segments().front().info.end;
+  log.commit(closed_end);
+  node.store->truncate(partition_id(1), {LeaderEpoch{1}, closed_end}, [] {});
+  node.store->end_of_turn();
+  node.now = node.now + seconds(60);
+  node.store->tick(node.now, node.wall);
+  node.complete_background();
+  node.commit();
+  EXPECT_EQ(log.damage(), "");
+  EXPECT_EQ(log.log().segments().front().info.size, node.bytes().size());
+
+  node.tick(seconds(60));
+  EXPECT_GT(node.store->metrics().compactions.value(), 0u);
+  node.restart(true);
+  EXPECT_EQ(node.log().damage(), "");
+  EXPECT_EQ(node.log().end(), closed_end);
+  EXPECT_FALSE(node.bytes().empty());
+}
+
 // Seed 427847435199 of the simulator of transactions: somebody who waited for the same round began a checkpoint.
 TEST(Replication, ACheckpointForgetsNoTruncationOrNewBeginningThatHasYetToTakeEffect) {
   for (const bool truncates : {true, false}) {
