@@ -297,7 +297,10 @@ void Shard::leading_changed(const PartitionId& partition) {
     // Who waits for data is told to go elsewhere once there is somewhere to go.
     if (state.ports.cluster->leader(partition).node.value() >= 0) state.fetches.removed(partition);
   }
-  if (partition == state.metadata->partition().id()) state.metadata->lead(leading == Leading::yes);
+  if (partition == state.metadata->partition().id()) {
+    state.metadata->lead(leading == Leading::yes);
+    state.ports.turn_soon();  // The services have had their part of this turn.
+  }
   const Topic* const offsets = state.controller.find(offsets_topic);
   if (offsets != nullptr && offsets->id == partition.topic) state.groups->leading_changed(state.at);
 }

@@ -18,7 +18,9 @@ void Generations::end_of_turn(At at, bool is_current) {
   follow();
   if (cluster_ != nullptr) confirm_continuity(is_current);
   const Partition& metadata = world_.metadata.partition();
-  const bool controls = world_.cluster.leading(metadata.id()) == Leading::yes && !unreadable_ &&
+  // A controller that is cut off may have a successor, which would take its claims for those of a copy.
+  const bool cut_off = cluster_ != nullptr && cluster_->cut_off();
+  const bool controls = world_.cluster.leading(metadata.id()) == Leading::yes && !cut_off && !unreadable_ &&
                         world_.controller.features().contains(wire::tiered_feature);
   if (controls != is_controller_ || (controls && controller_epoch_ != metadata.leader_epoch())) {
     is_controller_ = controls;

@@ -1,4 +1,5 @@
 #include "cloud-broker/server/tiering/tier_service.h"
+#include "cloud-broker/tier/claims.h"
 #include "cloud-broker/tier/drivers/environment.h"
 #include "cloud-broker/tier/keys.h"
 #include "common/record/check.h"
@@ -353,6 +354,34 @@ TEST_F(Tiered, ReadingAheadDoesNotStarveABlockThatFillsTheCache) {
   Offset next{0};
   EXPECT_EQ(consume(next, 60), ErrorCode::none);
   EXPECT_EQ(next.value(), written);
+}
+
+// Its successor would take those claims for a copy of the cluster.
+TEST_F(Tiered, AControllerWithoutAMajorityRenewsNoClaim) {
+  create_tiered();
+  const auto claims = [this] {
+    std::set<std::string> found;
+    for (const auto& [key, bytes] : cluster.bucket().objects)
+      if (tier::parse_claim(key)) found.insert(key);
+    return found;
+  };
+  for (int round = 0; round < 5; ++round) {
+    std::vector<Node*> others{first, second, third};
+    std::erase_if(others, [](Node* node) {
+      return node->cluster().leading({edgelog::broker::metadata_topic_id, PartitionIndex{0}}) ==
+             edgelog::broker::Leading::yes;
+    });
+    for (Node* const node : others) node->kill(false);
+    cluster.pass(milliseconds(1'500));
+    const auto before = claims();
+    ASSERT_FALSE(before.empty());
+    cluster.pass(seconds(3));
+    EXPECT_TRUE(std::ranges::includes(before, claims())) << round;
+    for (Node* const node : others) node->start();
+    cluster.pass(milliseconds(20'000 + 400 * round));
+    EXPECT_FALSE(std::ranges::includes(before, claims())) << round;
+  }
+  EXPECT_EQ(all_problems(), "");
 }
 
 TEST_F(Tiered, OneCopiedDirectoryDoesNotMakeTheClusterACopy) {
