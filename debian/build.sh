@@ -8,6 +8,12 @@ time=${SOURCE_DATE_EPOCH:-$(git -C "$tree" log -1 --format=%ct 2>/dev/null || da
 if [ "$1" = --time ]; then echo "$time"; exit; fi
 bin=$1 arch=$2 out=$3
 
+if [ "$arch" = "$(dpkg --print-architecture)" ] &&
+  ! LD_LIBRARY_PATH=/usr/lib/$(dpkg-architecture -qDEB_HOST_MULTIARCH) "$bin/edgelog-agent" --version >/dev/null; then
+  echo "the programs in $bin do not start with Debian's libraries; build them with Debian's GCC, as ./run package does" >&2
+  exit 1
+fi
+
 stage=$(mktemp -d)
 trap 'rm -rf "$stage"' EXIT
 mkdir "$stage/edgelog"

@@ -20,7 +20,7 @@ add_subdirectory(compat)
 # Preloaded into programs whose disk is to fail; without sanitizers, which must be loaded first.
 add_library(sync_shim MODULE e2e/sync_shim.cc)
 add_dependencies(test_helpers sync_shim)
-target_compile_features(sync_shim PRIVATE cxx_std_20)
+target_compile_features(sync_shim PRIVATE cxx_std_23)
 target_link_libraries(sync_shim PRIVATE ${CMAKE_DL_LIBS})
 set_target_properties(sync_shim PROPERTIES LIBRARY_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR}/tests)
 

@@ -16,7 +16,7 @@ import passed
 import precompiled
 import sources
 
-FLAGS = ['-std=c++20', '-w', '-I.', '-isystem', 'build/debian/usr/include', '-isystem', '/usr/include/postgresql',
+FLAGS = ['-std=c++23', '-w', '-I.', '-isystem', 'build/debian/usr/include', '-isystem', '/usr/include/postgresql',
          '-isystem', '/usr/include/mariadb', '-isystem', 'build/debian/usr/include/mariadb', '-x', 'c++-header']
 
 

@@ -20,7 +20,7 @@ import passed
 import sources
 
 FLAGS = [
-    '-std=c++20',
+    '-std=c++23',
     '-I.',
     '-isystem',
     'build/debian/usr/include',

@@ -43,8 +43,9 @@ def build_release(*names: str) -> Path | None:
             if archive.returncode:
                 return None
             subprocess.run(['tar', '-x', '-C', tree], input=archive.stdout, check=True)
-            # With CI=true a newer compiler's warning would be an error, in code that nobody can change any more.
-            subprocess.run([tree / 'run', 'build', 'release', *names], cwd=tree, env=os.environ | {'CI': ''}, check=True)
+            # Nobody can change that code any more for a newer compiler, or for its warnings, which CI=true makes errors.
+            as_released = {'CI': '', 'CC': '/usr/bin/gcc', 'CXX': '/usr/bin/g++'}
+            subprocess.run([tree / 'run', 'build', 'release', *names], cwd=tree, env=os.environ | as_released, check=True)
     return bin_dir
 
 

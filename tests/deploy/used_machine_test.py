@@ -105,7 +105,7 @@ class Libraries(Checkout):
         self.assertEqual(configured.returncode, 0, configured.stderr)
         self.assertIn(f'{prefix}/lib/libpaho-mqttpp3.so', configured.stderr)
         self.assertNotIn(str(prefix), self.plan())
-        self.assertIn('--disable-new-dtags,-rpath,/usr/lib/', self.plan())
+        self.assertRegex(self.plan(), r'--disable-new-dtags,-rpath,[^,\s]+,-rpath,/usr/lib/')
 
     def test_the_toolchains_of_conda_and_vcpkg_are_not_used(self):
         prefix = self.folder / 'environment'

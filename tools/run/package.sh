@@ -30,6 +30,10 @@ package() {
     stage "building the agent for $arch" compile "$preset" edgelog-agent
   else
     need base deb
+    if [[ $preset = release && $(command -v "${CXX:-c++}") != /usr/bin/* ]]; then
+      say "== using the preset package: programs of another compiler than Debian's would need its libstdc++"
+      preset=package
+    fi
     [ -n "$bin" ] || build "$preset" programs
     [ "$bin$preset" != package ] || tools/image.sh collect build/package/bin "$out/image"  # for ./run release
   fi
