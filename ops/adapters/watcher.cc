@@ -13,7 +13,8 @@ std::vector<Address> local_streams_worker(const Snapshot& snapshot) {
   const bool runs_here = std::ranges::any_of(snapshot.workers, [](const Worker& worker) {
     return worker.watched && worker.state == WorkerState::running && worker.port == port && worker.host == this_host();
   });
-  return runs_here ? std::vector<Address>{{"127.0.0.1", port}} : std::vector<Address>{};
+  if (!runs_here) return {};
+  return {Address{"127.0.0.1", port}};
 }
 
 }  // namespace

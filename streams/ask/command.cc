@@ -90,8 +90,9 @@ Result<std::vector<TopicFields>> topics_read_by(const Question& question, ops::C
 // Finds the mistakes that do not depend on the fields, so that nobody waits for a month of events to hear of a typo.
 Result<Query> checked_outline(const Question& question, const std::vector<TopicFields>& topics,
                               const std::string& directory) {
-  auto outline = query_of(question, topics.empty() ? std::vector<TopicFields>{{no_input_topic}} : topics,
-                          question.window.empty() ? "1d" : question.window);
+  static const std::vector<TopicFields> no_input{{no_input_topic}};
+  auto outline =
+      query_of(question, topics.empty() ? no_input : topics, question.window.empty() ? "1d" : question.window);
   if (!outline) return outline;
   const std::atomic<bool> stop{false};
   if (const auto select = open_select(*outline, directory, stop, {question.table_copies.get(), true}); !select) {

@@ -46,7 +46,7 @@ Status InputTables::run(const char* sql, Values... values) {
     TRY(fresh);
     statement = std::move(*fresh);
   }
-  int index = 0;
+  [[maybe_unused]] int index = 0;
   (statement.bind(++index, values), ...);
   return statement.run();
 }

@@ -69,7 +69,8 @@ TEST_F(ReportingTest, AReasonThatCountsOrFlapsCostsLittle) {
   int count = 0;
   EXPECT_EQ(pass(seconds(9), [] { return Remarks{{{"input a", "down"}}, {}}; }), 0);
   EXPECT_EQ(pass(seconds(3600), [&] { return Remarks{{{"input a", std::to_string(++count)}}, {}}; }), 4);
-  const auto flaps = [&] { return ++count % 30 < 20 ? Remarks{{{"input a", "down"}}, {}} : Remarks{}; };
+  const Remarks down{{{"input a", "down"}}, {}}, up{};
+  const auto flaps = [&] { return ++count % 30 < 20 ? down : up; };
   EXPECT_LE(pass(seconds(600), flaps), 10);
 }
 
