@@ -11,6 +11,7 @@ import shutil
 import sqlite3
 import subprocess
 import time
+from collections.abc import Sequence
 from dataclasses import dataclass
 from pathlib import Path
 
@@ -140,7 +141,7 @@ class Pipeline:
     def login(self, user: str) -> list[str | Path]:
         return ['--brokers', self.brokers, *(self.security.client_flags(user) if self.security else [])]
 
-    def add_worker(self, name: str, offset: int, member: str, flags: list[str | Path]) -> Worker:
+    def add_worker(self, name: str, offset: int, member: str, flags: Sequence[str | Path]) -> Worker:
         port = self.base_port + offset
         command = ['env', '-C', self.directory, self.bin / f'edgelog-{name}', *flags, *self.login(name)]
         command += ['--admin', f'127.0.0.1:{port}', '--announce', ANNOUNCED_NAME]

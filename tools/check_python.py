@@ -11,7 +11,7 @@ from pathlib import Path
 import new_files
 import sources
 
-TOOLS = ('ruff==0.17.7', 'mypy==1.18.2')
+TOOLS = ('ruff==0.17.9', 'mypy==2.5.0')
 
 
 def installed(root: Path) -> Path | None:
@@ -42,7 +42,7 @@ def tools_or_skip() -> Path:
 
 
 def fix(root: Path) -> int:
-    command = [tools_or_skip() / 'ruff', 'format', '--quiet', *new_files.new_files(root, '.py')]
+    command = [str(tools_or_skip() / 'ruff'), 'format', '--quiet', *map(str, new_files.new_files(root, '.py'))]
     return subprocess.run(command, cwd=root, check=False).returncode
 
 

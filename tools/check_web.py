@@ -14,8 +14,8 @@ from pathlib import Path
 
 import sources
 
-BIOME_VERSION = '2.6.12'
-TYPESCRIPT_VERSION = '5.9.3'
+BIOME_VERSION = '2.6.13'
+TYPESCRIPT_VERSION = '7.1.2'
 TYPES_CONFIG = 'console/jsconfig.json'
 
 
@@ -36,16 +36,17 @@ def installed(package: str, name: str) -> Path:
     return target
 
 
-def biome_program() -> Path:
-    # This package holds the native program alone, so the version of Node.js does not matter.
-    platform_name = f'cli-linux-{"arm64" if platform.machine() == "aarch64" else "x64"}'
-    program = installed(f'@biomejs/{platform_name}@{BIOME_VERSION}', f'biome-{platform_name}-{BIOME_VERSION}') / 'biome'
+def native_program(family: str, version: str, path: str) -> str:
+    """The package for this processor holds a native program, so the version of Node.js does not matter."""
+    package = f'{family}-linux-{"arm64" if platform.machine() == "aarch64" else "x64"}@{version}'
+    program = installed(package, package.lstrip('@').replace('/', '-')) / path
     program.chmod(0o755)
-    return program
+    return str(program)
 
 
 def biome(root: Path, *words: str) -> list[str]:
-    command = [str(biome_program()), *words, '--colors=off', '--reporter=concise', '--max-diagnostics=none', 'console/web']
+    program = native_program('@biomejs/cli', BIOME_VERSION, 'biome')
+    command = [program, *words, '--colors=off', '--reporter=concise', '--max-diagnostics=none', 'console/web']
     run = subprocess.run(command, cwd=root, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True, check=False)
     if run.returncode == 0:
         return []
@@ -57,8 +58,8 @@ def type_errors(root: Path) -> list[str]:
     untyped = {f'console/{name}' for name in json.loads((root / TYPES_CONFIG).read_text())['exclude']}
     if all(str(file.relative_to(root)) in untyped for file in root.glob('console/web/*.js')):
         return []
-    tsc = installed(f'typescript@{TYPESCRIPT_VERSION}', f'typescript-{TYPESCRIPT_VERSION}') / 'bin/tsc'
-    command = [sources.tool('node'), str(tsc), '--project', TYPES_CONFIG, '--checkJs', '--pretty', 'false']
+    tsc = native_program('@typescript/typescript', TYPESCRIPT_VERSION, 'lib/tsc')
+    command = [tsc, '--project', TYPES_CONFIG, '--checkJs', '--pretty', 'false']
     run = subprocess.run(command, cwd=root, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True, check=False)
     lines = [line for line in run.stdout.splitlines() if not line.startswith(' ')]
     if run.returncode != 0 and not lines:

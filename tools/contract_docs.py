@@ -12,7 +12,7 @@ from collections.abc import Iterable, Iterator
 from pathlib import Path
 from typing import Any
 
-import yaml  # type: ignore[import-untyped]
+import yaml
 
 ROOT = Path(__file__).resolve().parents[1]
 JSON_TYPES = {'text': 'string', 'number': 'number', 'boolean': 'boolean', 'object': 'object', 'list': 'array'}

@@ -74,7 +74,7 @@ export async function load(query, api, site, key) {
 const fetchSheet =
   ({ site, filter }) =>
   async (api, tell) => {
-    for (let cursor = ''; ; ) {
+    for (let cursor = ''; ;) {
       const step = await api(`logbook-csv/${encodeURIComponent(site)}`, { ...filter, cursor });
       cursor = step.next;
       if (!cursor) return [step.csv];

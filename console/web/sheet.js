@@ -59,7 +59,7 @@ export function listDownload(name, readPage, redraw) {
   const fetchParts = async (api, tell) => {
     /** @type {Row[]} */
     const all = [];
-    for (let cursor; cursor !== null; ) {
+    for (let cursor; cursor !== null;) {
       const { rows, next } = await readPage(api, { cursor, limit: 500 });
       all.push(...rows);
       if (all.length > rowsMax) throw new Error(`A download holds at most ${plural(rowsMax, 'row')}. Narrow the list.`);

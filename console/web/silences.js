@@ -35,7 +35,7 @@ async function narrow(pauses, values, limitMs, isWanted) {
   let left = pauses;
   for (const { topic, key, field } of values) {
     const period = { from_ms: left[0]?.from_ms - limitMs, to_ms: left.at(-1)?.to_ms };
-    for (let step = { remaining: 1 }; step.remaining && left.length && isWanted(); ) {
+    for (let step = { remaining: 1 }; step.remaining && left.length && isWanted();) {
       step = await get(`topics/${encodeURIComponent(topic)}/series`, { key, field, ...period, cursor: step.next || step.end });
       left = left.flatMap((pause) => without(pause, step.points, limitMs));
     }

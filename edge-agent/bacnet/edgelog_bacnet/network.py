@@ -32,6 +32,7 @@ APDU_BYTES_MAX = 1476
 TIMEOUT_SECONDS, RETRIES = 3, 2  # the timeout is the standard's default
 ANSWERS_MAX = 65_536  # devices that one search remembers
 UTF_8, WITH_CODE_PAGE = b'\x00', b'\x01'  # character sets; the second is "IBM/Microsoft DBCS"
+PLAIN_TYPES: tuple[type, ...] = (float, int, str, list)  # the values of bacpypes3 derive from these
 FLOAT_SCALE, INTEGER_SCALE = 0, 1  # the context tags of BACnetScale
 SIOCGIFFLAGS, IFF_UP_AND_BROADCAST = 0x8913, 0x3
 RTM_NEWADDR, RTM_GETADDR, NLM_F_REQUEST_AND_DUMP, IFA_ADDRESS = 20, 22, 0x301, 1
@@ -116,7 +117,7 @@ def tag_value(tag: Any, charset: str) -> object:
         return shortest_float32(float(value))
     if tag.tag_number == TagNumber.objectIdentifier:
         return ObjectId(str(value[0]), int(value[1]))
-    return next((plain(value) for plain in (float, int, str, list) if isinstance(value, plain)), None)
+    return next((plain(value) for plain in PLAIN_TYPES if isinstance(value, plain)), None)
 
 
 def scale_value(tag: Any) -> object:
