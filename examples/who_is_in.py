@@ -1,4 +1,4 @@
-#!/usr/bin/env python3
+#!/usr/bin/python3
 """Who is in the building? Reads door events, keeps the count, writes it to another topic.
 
   who_is_in.py --kafka 127.0.0.1:9092 --from doors --to building

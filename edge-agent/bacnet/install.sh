@@ -6,7 +6,9 @@ here=$(dirname "$(readlink -f "$0")") root=${DESTDIR:-}
 fail() { echo "edgelog-bacnet: $*" >&2; exit 1; }
 
 [ -n "$root" ] || [ "$(id -u)" = 0 ] || fail "the installation needs root; run: sudo $0"
-python3 -c 'import ensurepip' 2>/dev/null || fail "Python cannot make environments; run: sudo apt install python3-venv"
+# The system's Python comes first: one from pyenv or uv lies in a home, which the service may not read.
+python=$(PATH=/usr/bin:$PATH; command -v python3) || fail "python3 was not found; run: sudo apt install python3-venv"
+"$python" -c 'import ensurepip' 2>/dev/null || fail "Python cannot make environments; run: sudo apt install python3-venv"
 umask 022
 points=$root/etc/edgelog/points.csv installed=$root/opt/edgelog-bacnet/bin/python
 if [ -f "$points" ] && "$installed" -I -c 'import edgelog_bacnet' 2>/dev/null; then
@@ -18,7 +20,7 @@ fi
 copy=$(mktemp -d)
 trap 'rm -rf "$copy"' EXIT
 cp -r "$here/pyproject.toml" "$here/edgelog_bacnet" "$copy"
-python3 -m venv "$root/opt/edgelog-bacnet"
+"$python" -m venv "$root/opt/edgelog-bacnet"
 "$root/opt/edgelog-bacnet/bin/pip" install --quiet --disable-pip-version-check "$copy"
 mkdir -p "$root/usr/local/bin" "$root/etc/systemd/system"
 ln -sf "$root/opt/edgelog-bacnet/bin/edgelog-bacnet" "$root/usr/local/bin/edgelog-bacnet"

@@ -1,4 +1,4 @@
-#!/usr/bin/env python3
+#!/usr/bin/python3
 """Compares what lies in a log with what devices were given to say. librdkafka only; nothing here is shared with
 the pipeline, so that a mistake of the pipeline is not repeated by its judge.
 
