@@ -149,6 +149,10 @@ class Readings(unittest.TestCase):
         self.assertEqual(self.reading(12.5, 'pascals'), {'pressure_hpa': 0.125})
         self.assertEqual(shortest_float32(21.299999237060547), 21.3)
 
+    def test_each_unit_that_the_model_converts_is_one_that_a_device_can_report(self):
+        reported = {network.unit_name(number) for number in range(256)}
+        self.assertEqual({unit for factors in model.FACTORS.values() for unit in factors} - reported, set())
+
     def test_a_difference_or_a_foreign_unit_never_becomes_a_temperature(self):
         for name, unit in (('Deadband', 'degrees-fahrenheit'), ('Temp', 'delta-degrees-fahrenheit')):
             self.assertEqual(self.reading(2, unit, name), {'value': 2, 'unit': unit})
@@ -338,6 +342,14 @@ class Polling(unittest.IsolatedAsyncioTestCase):
         client, address = self.connect_to_a_device()
         for router in ('', '2001:5@'):
             self.assertEqual(await client.read(router + address, network.Property(INPUT, 'object-name')), '室温')
+
+    async def test_a_silent_device_is_not_taken_for_one_that_refuses(self):
+        silent = self.enterContext(socket.socket(socket.AF_INET, socket.SOCK_DGRAM))
+        silent.bind(('127.0.0.1', 0))
+        with mock.patch.multiple(network, TIMEOUT_SECONDS=1, RETRIES=0):
+            client, _ = self.connect_to_a_device()
+            with self.assertRaises(NoAnswer):
+                await client.read(f'127.0.0.1:{silent.getsockname()[1]}', network.Property(INPUT, 'object-name'))
 
     async def test_both_forms_of_scale_are_decoded(self):
         for encoded, scale in ((b'\x19\xff', -1), (b'\x19\x02', 2), (b'\x0c' + struct.pack('>f', 0.1), 0.1)):

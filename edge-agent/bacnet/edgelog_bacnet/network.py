@@ -36,6 +36,29 @@ PLAIN_TYPES: tuple[type, ...] = (float, int, str, list)  # the values of bacpype
 FLOAT_SCALE, INTEGER_SCALE = 0, 1  # the context tags of BACnetScale
 SIOCGIFFLAGS, IFF_UP_AND_BROADCAST = 0x8913, 0x3
 RTM_NEWADDR, RTM_GETADDR, NLM_F_REQUEST_AND_DUMP, IFA_ADDRESS = 20, 22, 0x301, 1
+# Files of points, events and model.py have these names for units that bacpypes3 spells otherwise.
+UNIT_NAMES = {
+    63: 'degrees-kelvin',
+    121: 'delta-degrees-kelvin',
+    122: 'kilohms',
+    123: 'megohms',
+    127: 'joules-per-degree-kelvin',
+    128: 'joules-per-kilogram-degree-kelvin',
+    141: 'watts-per-square-meter-degree-kelvin',
+    151: 'kilojoules-per-degree-kelvin',
+    152: 'megajoules-per-degree-kelvin',
+    176: 'volts-per-degree-kelvin',
+    181: 'degrees-kelvin-per-hour',
+    182: 'degrees-kelvin-per-minute',
+    189: 'watts-per-meter-per-degree-kelvin',
+    190: 'micro-siemens',
+    232: 'decibelsA',
+    234: 'pH',
+    236: 'minutes-per-degree-kelvin',
+    237: 'ohm-meter-per-square-meter',
+    245: 'volts-square-hours',
+    247: 'joules-per-hours',
+}
 
 
 class Property(NamedTuple):
@@ -78,7 +101,7 @@ def broadcast_addresses(interface: str) -> list[str]:
 
 
 def unit_name(number: object) -> str:
-    return str(EngineeringUnits(number)) if isinstance(number, int) else ''
+    return UNIT_NAMES.get(number, str(EngineeringUnits(number))) if isinstance(number, int) else ''
 
 
 def shortest_float32(value: float) -> float:
@@ -266,9 +289,10 @@ class Network:
             raise NoAnswer from None
         except apdu.ErrorRejectAbortNack as error:
             reason = str(error.reason)
-        if reason == 'no-response':
-            raise NoAnswer
-        return Refused(reason)
+            # bacpypes3 aborts a request with this reason after its last try. With apduSrv, the abort is the device's answer.
+            if reason == 'tsm-timeout' and not error.apduSrv:
+                raise NoAnswer from None
+            return Refused(reason)
 
     async def read(self, address: str, wanted: Property) -> object:
         """Returns the value, or Refused. Raises NoAnswer."""
@@ -294,7 +318,7 @@ class Network:
         answer = await self.ask(
             apdu.ReadPropertyMultipleRequest(
                 destination=Address(address),
-                listOfReadAccessSpecs=[
+                listOfReadAccessSpecifications=[
                     ReadAccessSpecification(objectIdentifier=ObjectIdentifier(tuple(one)), listOfPropertyReferences=references)
                     for one, references in by_object.items()
                 ],
