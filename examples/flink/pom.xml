@@ -1,8 +1,8 @@
-<!-- The jars that run.py fetches. Nothing is built. -->
+<!-- The jars that run.py fetches. Nothing is built. Flink's version is the latest that has a Kafka connector. -->
 <project xmlns="http://maven.apache.org/POM/4.0.0">
   <modelVersion>4.0.0</modelVersion>
   <groupId>edgelog</groupId><artifactId>flink-example</artifactId><version>1</version>
-  <properties><flink>2.2.0</flink></properties>
+  <properties><flink>2.2.1</flink></properties>
   <dependencies>
     <dependency>
       <groupId>org.apache.flink</groupId><artifactId>flink-clients</artifactId><version>${flink}</version>
@@ -26,7 +26,7 @@
       <groupId>org.apache.flink</groupId><artifactId>flink-connector-kafka</artifactId><version>5.0.0-2.2</version>
     </dependency>
     <dependency>
-      <groupId>org.slf4j</groupId><artifactId>slf4j-simple</artifactId><version>1.7.36</version>
+      <groupId>org.slf4j</groupId><artifactId>slf4j-simple</artifactId><version>2.0.20</version>
     </dependency>
   </dependencies>
 </project>
