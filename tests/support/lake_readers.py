@@ -13,6 +13,8 @@ A table is named by its place, and each reader takes each kind of place:
 import json
 import os
 import pickle
+import re
+import shutil
 import subprocess
 import sys
 import tempfile
@@ -25,10 +27,10 @@ from tests.compat import kafka, packages
 from tests.support import harness
 
 PYICEBERG = '0.12.0'
-DUCKDB = '1.5.5'
-SPARK = '4.1.4'
+DUCKDB = '2.0.0'  # Each of EXTENSIONS must exist in the same version.
+SPARK = '4.1.4'  # Iceberg has no runtime for a later one.
 ICEBERG = '1.12.0'
-SQLITE_JDBC = '3.50.3.0'
+SQLITE_JDBC = '3.55.0.0'
 REGION = 'us-east-1'
 # DuckDB normally downloads these at first use, and neither Debian nor conda-forge has iceberg or avro. The copies on
 # PyPI are packaged by a third party, but DuckDB loads an extension only if it carries the signature of DuckDB's makers.
@@ -110,12 +112,23 @@ def spark_jars() -> str:
     return f'{spark}/*:{sqlite}/*'
 
 
+def spark_jdk() -> Path:
+    """Returns the programs of a JDK that Spark supports. On Java 25 its Hadoop fails with "getSubject is not supported"."""
+    for compiler in filter(None, (shutil.which('javac'), *sorted(Path('/usr/lib/jvm').glob('*/bin/javac')))):
+        programs = Path(compiler).resolve().parent
+        release = programs.with_name('release')
+        if release.exists() and re.search(r'^JAVA_VERSION="(17|21)\b', release.read_text(), re.M):
+            return programs
+    raise kafka.Unavailable(f'Spark {SPARK} needs a JDK 17 or 21; install default-jdk-headless')
+
+
 def require(spark: bool = False) -> None:
     """Makes pyiceberg, pyarrow and duckdb importable, or ends the test as skipped."""
     try:
         folder = python_packages()
         if spark:
             spark_jars()
+            spark_jdk()
     except kafka.Unavailable as why:
         harness.skip(f'no readers for the lake: {why}')
     harness.make_importable(folder)
@@ -261,7 +274,7 @@ def spark_place(place: Place, name: str, work: Path) -> tuple[dict[str, str], st
     if isinstance(place, Catalog) and place.ca_file:
         subprocess.run(
             [
-                'keytool',
+                spark_jdk() / 'keytool',
                 '-importcert',
                 '-noprompt',
                 '-alias',
@@ -311,7 +324,7 @@ def spark_rows(*questions: tuple[Place, str]) -> list[list[Row]]:
             for package in ('java.lang', 'java.lang.invoke', 'java.nio', 'java.util', 'sun.nio.ch', 'sun.util.calendar')
         ]
         command = [
-            'java',
+            spark_jdk() / 'java',
             '-Xmx2g',
             '-XX:TieredStopAtLevel=1',
             *opened,
