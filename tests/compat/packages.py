@@ -14,18 +14,18 @@ from pathlib import Path
 from tests.compat import kafka
 
 KAFKAJS = 'kafkajs@2.2.4'
-ZIGBEE_CONVERTERS = 'zigbee-herdsman-converters@26.139.0'
-FRANZ_GO = 'github.com/twmb/franz-go@v1.22.3'
+ZIGBEE_CONVERTERS = 'zigbee-herdsman-converters@26.149.0'
+FRANZ_GO = 'github.com/twmb/franz-go@v1.22.6'
 KAFKA_GO = 'github.com/segmentio/kafka-go@v0.4.51'
 OLD_KAFKA_PYTHON, SIX = 'kafka-python==2.0.2', 'six==1.17.0'
 CONFLUENT_KAFKA = 'confluent-kafka==2.16.2'
-TELEGRAF = 'github.com/influxdata/telegraf/cmd/telegraf@v1.32.3'
-PAHO_MQTT = 'paho-mqtt==2.1.0'
+TELEGRAF = 'github.com/influxdata/telegraf/cmd/telegraf@v1.32.3'  # the oldest that docs/connect/modbus.md allows
+PAHO_MQTT = 'paho-mqtt==2.2.0'
 TESTCONTAINERS = 'testcontainers==4.13.2'
-PYMONGO = 'pymongo==4.10.1'
+PYMONGO = 'pymongo==4.21.0'
 AXE_CORE = 'axe-core@4.10.3'
 OIDC_PROVIDER = 'oidc-provider@9.16.1'
-ARTEMIS = '2.57.0'
+ARTEMIS = '2.58.0'
 CACHE = Path(kafka.CACHE).parent
 
 
@@ -92,7 +92,7 @@ def franz_go():
     def build(folder):
         folder.mkdir()
         module, version = FRANZ_GO.split('@')
-        (folder / 'go.mod').write_text(f'module compat\n\ngo 1.26\n\nrequire {module} {version}\n')
+        (folder / 'go.mod').write_text(f'module compat\n\ngo 1.27.0\n\nrequire {module} {version}\n')
         shutil.copy(source, folder)
         run('franz-go', 'go', 'mod', 'tidy', cwd=folder)
         run('franz-go', 'go', 'build', '-o', 'franz', 'franz.go', cwd=folder)
@@ -107,7 +107,7 @@ def kafka_go():
 
     def build(folder):
         folder.mkdir()
-        (folder / 'go.mod').write_text(f'module compat\n\ngo 1.23\n\nrequire {KAFKA_GO.replace("@", " ")}\n')
+        (folder / 'go.mod').write_text(f'module compat\n\ngo 1.27.0\n\nrequire {KAFKA_GO.replace("@", " ")}\n')
         shutil.copy(source, folder)
         run('kafka-go', 'go', 'build', '-mod=mod', '-o', 'kafka_go', source.name, cwd=folder)
 
@@ -226,8 +226,8 @@ def openapi_python_client():
 def frameworks():
     """By the heading of each one's loop in docs/reference/clients.md. chdb is ClickHouse as a library."""
     return {
-        'FastStream': from_pypi('faststream[kafka]==0.7.8'),
-        'Quix Streams': from_pypi('quixstreams==3.28.1'),
+        'FastStream': from_pypi('faststream[kafka]==0.7.9'),
+        'Quix Streams': from_pypi('quixstreams==3.28.2'),
         'ClickHouse': from_pypi('chdb==4.6.0'),
     }
 
