@@ -43,6 +43,7 @@ FILE *fopen64(const char *path, const char *mode) {
   FILE *(*next)(const char *, const char *) = dlsym(RTLD_NEXT, "fopen64");
   return next(strstr(path, "random/boot_id") ? getenv("BOOT") : path, mode);
 }
+FILE *fopen(const char *path, const char *mode) { return fopen64(path, mode); }
 """
 
 

@@ -82,7 +82,7 @@ class Replays(ManagedWorld):
             return database.execute(statement).fetchall()
 
     def table_cards(self, table: str) -> list[str]:
-        exists = self.sql(f"SELECT 1 FROM sqlite_master WHERE name = '{table}'")
+        exists = self.sql(f"SELECT 1 FROM pragma_table_info('{table}') WHERE name = 'card'")
         return [card for (card,) in self.sql(f'SELECT card FROM {table} ORDER BY 1')] if exists else []
 
 

@@ -27,6 +27,7 @@ class CompactedPartition : public ::testing::Test {
     replicas.emplace(*world.store, leader, 1,
                      Replicas::Events{[](NodeId, const VotesRequest&) {}, [](std::span<Partition* const>) {},
                                       [](const PartitionId&, Replica&) {}, [] {}});
+    assignments.emplace(*replicas);
     followers.emplace(*replicas, Followers::Events{[this](const Asked&, const ReplicateResponse& response,
                                                           const std::vector<Buffer>&) {
                                                      for (const auto& item : response.items)
@@ -35,7 +36,7 @@ class CompactedPartition : public ::testing::Test {
                                                    [] {}});
     replicas->open(world.now, *partition, {leader});
     replicas->wake(world.now);
-    assignments.want(partition->id(), {{leader}});
+    assignments->want(partition->id(), {{leader}});
     put("gone", "value");
     record::BatchBuilder builder;
     builder.reset();
@@ -80,15 +81,15 @@ class CompactedPartition : public ::testing::Test {
   Partition* partition = nullptr;
   std::optional<Replicas> replicas;
   std::optional<Followers> followers;
-  Assignments assignments{*replicas};
+  std::optional<Assignments> assignments;
   std::vector<FetchStatus> fetch_statuses;
 };
 
 TEST_F(CompactedPartition, ATombstoneStaysWhileSomebodyIsToGetACopy) {
-  assignments.want(partition->id(), {{leader, copying}});
+  assignments->want(partition->id(), {{leader, copying}});
   compact();
   EXPECT_TRUE(has_tombstone());
-  assignments.want(partition->id(), {{leader}});
+  assignments->want(partition->id(), {{leader}});
   compact();
   EXPECT_FALSE(has_tombstone());
 }
@@ -97,7 +98,7 @@ TEST_F(CompactedPartition, ATombstoneStaysWhileSomebodyIsToGetACopy) {
 TEST_F(CompactedPartition, ACopyThatMayLackATombstoneBeginsAgain) {
   compact();
   ASSERT_FALSE(has_tombstone());
-  assignments.want(partition->id(), {{leader, copying}});
+  assignments->want(partition->id(), {{leader, copying}});
   const LeaderEpoch epoch = replicas->find(partition->id())->core.epoch();
   EXPECT_EQ(ask({epoch, Offset{1}}), std::vector{FetchStatus::too_old});
   EXPECT_EQ(ask({LeaderEpoch{-1}, Offset{0}}), std::vector{FetchStatus::follows});
@@ -107,13 +108,13 @@ TEST_F(CompactedPartition, ACopyThatMayLackATombstoneBeginsAgain) {
 // Its broker had not deleted it yet when it was wanted again.
 TEST_F(CompactedPartition, ACopyOfACancelledMoveBeginsAgain) {
   const LeaderEpoch epoch = replicas->find(partition->id())->core.epoch();
-  assignments.want(partition->id(), {{leader, copying}});
+  assignments->want(partition->id(), {{leader, copying}});
   EXPECT_EQ(ask({LeaderEpoch{-1}, Offset{0}}), std::vector{FetchStatus::follows});
   EXPECT_EQ(ask({epoch, Offset{1}}), std::vector{FetchStatus::follows});
-  assignments.want(partition->id(), {{leader}});
+  assignments->want(partition->id(), {{leader}});
   compact();
   ASSERT_FALSE(has_tombstone());
-  assignments.want(partition->id(), {{leader, copying}});
+  assignments->want(partition->id(), {{leader, copying}});
   EXPECT_EQ(ask({epoch, Offset{1}}), std::vector{FetchStatus::old_copy});
 }
 
