@@ -66,7 +66,7 @@ def time_zones() -> dict[str, bytes]:
 
 def packages_of(libraries: set[Path], triplet: str) -> set[str]:
     # On Debian 12, dpkg knows some of them under /lib.
-    patterns = {f'*/{triplet}/{path.resolve().name}' for path in libraries if path.parent.name == triplet}
+    patterns = {f'*/{triplet}/{path.name}' for path in libraries if path.parent.name == triplet}
     return {line.partition(': ')[0] for line in read_output('dpkg-query', '--search', *patterns).splitlines()}
 
 
