@@ -26,6 +26,13 @@ bool needs_consent(const Replica& replica, NodeId self) {
   });
 }
 
+std::optional<raft::Salvaged> salvage_of(const Replica& replica, NodeId self) {
+  const raft::Core& core = replica.core;
+  auto holdings = core.holdings();
+  holdings[self] = {core.epoch(), position_of(*replica.partition), core.voters(), true};
+  return raft::salvage(self, holdings, core.copies());
+}
+
 // The other replicas were quicker, and have elected a leader above the epochs that the restore and their own salvage
 // skipped. Skipping again would depose it, and overtake the epochs of a later restore of the same copies.
 bool follows_recovered_leader(const raft::Core& core, port::Disk& disk) {
@@ -66,13 +73,22 @@ void Salvager::tick(Instant now, bool knows_topics) {
   if (consented_ && knows_topics && std::ranges::none_of(replicas_.all(), waits)) withdraw_consent();
 }
 
+// Of two voters, the other has all that was committed, and cannot be elected while this one insists on more.
+void Salvager::lower_floor(Instant now, const Replica& replica, bool knows_topics) {
+  const PartitionId id = replica.partition->id();
+  if (replica.core.leader() || !knows_topics || assignments_.moves(id)) return;
+  const auto outcome = salvage_of(replica, replicas_.self());
+  if (!outcome || !outcome->lossless || outcome->voters.size() != 2) return;
+  if (outcome->floor && *outcome->floor < *replica.core.floor()) replicas_.salvage(now, id, *outcome);
+}
+
 void Salvager::consider(Instant now, Replica& replica, bool knows_topics) {
   const raft::Core& core = replica.core;
-  if (!core.lost_data() || core.informed() || replica.truncating()) return;
+  if (replica.truncating()) return;
+  if (core.rebuilds()) return lower_floor(now, replica, knows_topics);
+  if (!core.lost_data() || core.informed()) return;
   Partition& partition = *replica.partition;
-  auto holdings = core.holdings();
-  holdings[replicas_.self()] = {core.epoch(), position_of(partition), core.voters(), true};
-  auto outcome = raft::salvage(replicas_.self(), holdings, core.copies());
+  auto outcome = salvage_of(replica, replicas_.self());
   if (!outcome) return;
   if (!consented_) {
     if (assignments_.moves(partition.id())) return;  // the voters may be others by now

@@ -27,6 +27,7 @@ class Salvager {
 
  private:
   void consider(Instant now, Replica& replica, bool knows_topics);
+  void lower_floor(Instant now, const Replica& replica, bool knows_topics);
   bool has_all_of_bucket(const PartitionId& id, const std::vector<NodeId>& voters);
   void withdraw_consent();
 

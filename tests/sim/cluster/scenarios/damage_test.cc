@@ -71,6 +71,30 @@ TEST_F(Damage, FoundAtAStartItIsRepairedWhileABrokerIsDown) {
   expect_whole({first, second}, 11);
 }
 
+class DamageOfTwo : public Damage {
+  void SetUp() override {
+    create("-1", 2);
+    write(10);
+    cluster.pass(seconds(2));
+  }
+};
+
+TEST_F(DamageOfTwo, TheWholeReplicaLeadsThoughTheOtherHadUncommittedRecords) {
+  Node* const follower = second->shard().store().find(id) != nullptr ? second : third;
+  follower->kill(false);
+  ASSERT_NE(send(first, {}).topics.at(0).partitions.at(0).error_code, wire::ErrorCode::none);
+  ASSERT_EQ(log(first).flushed(), Offset{11});
+  const std::string lost = segment(first, 1);
+  first->kill(false);
+  first->disk().lose_file(lost);
+  first->start();
+  follower->start();
+  cluster.pass(seconds(20));  // until the preferred replica leads again
+  cluster.reconnect();
+  write(1);
+  expect_whole({first, follower}, 11);
+}
+
 // The checksum of a batch does not cover its leader epoch.
 TEST_F(Damage, AFlippedEpochBelowTheCheckpointMakesNoReplicaTheOnlyVoter) {
   constexpr std::uint64_t second_byte_of_epoch = 13;
@@ -105,7 +129,7 @@ TEST_F(Damage, DeletedRecordsDoNotReturnThroughTheVoteOfADamagedReplica) {
   third->kill(false);
   ASSERT_EQ(delete_before(Offset{5}), wire::ErrorCode::none);
   second->kill(false);
-  rot(first, 3);
+  rot(first, 1);
   find_damage(first, 6);
   third->start();
   cluster.pass(seconds(5));
