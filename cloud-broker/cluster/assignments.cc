@@ -71,7 +71,9 @@ void Assignments::want(const PartitionId& id, const Placement& placement) {
       replica.history.old_copies[node] = !nothing;
     else
       replica.history.old_copies.erase(node);
-    if (replica.partition->settings().cleanup_compact && !nothing) core.observed(node);
+    // The metadata is not copied again, so its follower would have no reason to repeat its acknowledgement.
+    const bool copies_again = replica.partition->settings().cleanup_compact && id.topic != metadata_topic_id;
+    if (copies_again && !nothing) core.observed(node);
   }
   replicas_.step(replica, [&](raft::Core& raft, raft::Effects&) { raft.set_copies(placement.voters); });
   unsettled_.insert(id);
