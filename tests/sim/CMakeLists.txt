@@ -27,7 +27,10 @@ endforeach()
 add_test(NAME sim.cluster.late_restart COMMAND edgelog-sim cluster --seed 730664468)
 # In this one, when built with clang, a paused leader wakes, commits expired batches and deletes them in one turn.
 add_test(NAME sim.tiered.woken_leader COMMAND edgelog-sim tiered --seed 102832622)
-set_tests_properties(sim.cluster.late_restart sim.tiered.woken_leader PROPERTIES LABELS seeds TIMEOUT 3600)
+# In this one, a broker's moved directory makes the epochs leap between two transactions, and nothing is lost.
+add_test(NAME sim.tiered.moved_directory COMMAND edgelog-sim tiered --seed 561280823)
+set_tests_properties(sim.cluster.late_restart sim.tiered.woken_leader sim.tiered.moved_directory
+  PROPERTIES LABELS seeds TIMEOUT 3600)
 
 # The runner, with seeds that fail, crash or never end.
 add_executable(test_sim_runner)

@@ -87,8 +87,22 @@ std::optional<WallMillis> Holes::decided_until() const {
   return newest;
 }
 
+// Whether a coordinator wrote in its new epoch while this partition was still in its old one. Then the cluster ran
+// throughout, and one broker's moved directory made the epochs leap, each partition's at its own time.
+bool Holes::leapt_while_running(Partition& offsets, const disklog::EpochStart& leap) const {
+  const auto last = leap.voters.size() > 1 ? time_of_batch(offsets, leap.start + -1) : std::nullopt;
+  for (std::int32_t index = 0; last && index < transaction_partitions; ++index) {
+    Partition* const partition = environment_.whole_replica({wire::transaction_topic_id, PartitionIndex{index}});
+    const disklog::EpochStart* const own = partition != nullptr ? last_leap(partition->epochs()) : nullptr;
+    if (own == nullptr || std::abs(own->epoch.value() - leap.epoch.value()) >= leap_min) continue;  // an earlier one
+    if (const auto first = time_from(*partition, own->start); first && *first <= *last) return true;
+  }
+  return false;
+}
+
 Holes::Search Holes::begin(Partition& offsets, const disklog::EpochStart& leap) const {
   Search search{leap, time_from(offsets, leap.start).value_or(environment_.wall), decided_until(), std::nullopt};
+  if (leapt_while_running(offsets, leap)) search.decided_until = WallMillis{INT64_MAX};
   if (const std::optional<Restore>& restore = world_.store.identity().last_restore) {
     const auto epochs = offsets.epochs();
     const auto first = std::ranges::lower_bound(epochs, restore->epoch, {}, &disklog::EpochStart::epoch);

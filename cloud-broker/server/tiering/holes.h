@@ -45,6 +45,7 @@ class Holes {
   void write_notes(Partition& offsets, Search& search);
   bool moves_back(const group::Hole& hole, const group::OffsetRecord& record, bool in_transaction) const;
   std::optional<WallMillis> decided_until() const;
+  bool leapt_while_running(Partition& offsets, const disklog::EpochStart& leap) const;
   bool may_be_behind(const Search& search, const Topic& topic, bool in_transactions) const;
   std::string topics_behind(const Search& search, const group::GroupReader& reader, bool in_transactions) const;
 
