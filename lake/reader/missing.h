@@ -1,5 +1,6 @@
 #pragma once
 // The periods whose events a reader cannot give, and their wording. Pure.
+#include <cstdint>
 #include <optional>
 #include <string>
 #include <string_view>
