@@ -100,6 +100,9 @@ std::int16_t PartitionLog::make_room(const record::BatchHeader& header, Offset a
   }
   if (auto made = make_files(); !made) return append_failed(made.error());
   Segment& to = active();
+  // The segment may have its space already, but the journal's copy would take the reserve.
+  if (context_.full && purpose == Purpose::data && !context_.has_room(bytes))
+    return failed(context_.no_room("append", bytes));
   if (to.info.size + bytes <= to.reserved) return 0;
   // Ahead of the need, in proportion to what the segment holds: many small partitions must not fill the disk.
   const std::uint64_t ahead = std::clamp<std::uint64_t>(to.info.size / 4, reserve_min, reserve_max);

@@ -387,6 +387,20 @@ TEST(Store, FullDiskRefusesAndGoesOn) {
   EXPECT_EQ(p.committed(), Offset{taken + 1});
 }
 
+TEST(Store, AFullDiskTakesNoRecordThatWouldFitItsSegment) {
+  StoreWorld world;
+  world.config.free_bytes_min = 1 << 20;
+  world.open();
+  Partition& p = world.create(1);
+  ASSERT_EQ(world.append(p, {.value_bytes = 100}).error, 0);
+  world.commit();
+  world.disk.set_capacity(world.disk.used_bytes() + (512 << 10));
+  world.tick(seconds(40));
+  EXPECT_NE(world.append(p, {.value_bytes = 100}).error, 0);
+  world.disk.set_capacity(std::uint64_t{1} << 40);
+  EXPECT_EQ(world.append(p, {.value_bytes = 100}).error, 0);
+}
+
 TEST(Store, RetentionBySizeAndTimeSurvivesACrash) {
   StoreWorld world;
   world.open();
