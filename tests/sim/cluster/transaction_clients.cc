@@ -55,6 +55,11 @@ void TransactionClients::consume(std::size_t place) {
   wanted.partition = ledger_places[place].index;
   wanted.fetch_offset = consumer.next;
   wanted.partition_max_bytes = static_cast<std::int32_t>(world_.random.between(1, 3'000));
+  if (stopped_) {  // It catches up as a real consumer would; in crumbs, a long history would outlast the deadline.
+    wanted.partition_max_bytes = request.max_bytes;
+    request.min_bytes = 1;
+    request.max_wait_ms = wire::Millis{500};
+  }
   const auto answered = [this, place, &consumer](const wire::FetchResponse* response) {
     world_.events.after(milliseconds(world_.random.between(1, stopped_ ? 60 : 250)), [this, place] { consume(place); });
     if (response != nullptr && response->topics.at(0).partitions.at(0).error_code == ErrorCode::none)
