@@ -178,18 +178,21 @@ void PartitionLog::load_snapshot() {
     damage("no producer snapshot can be read for the beginning of the log");
 }
 
-// An index can be rebuilt from its segment, so a failure does not matter.
+// An index can be rebuilt from its segment, so a failure does not matter, and it leaves the reserve alone.
 void PartitionLog::write_index(const Segment& segment) {
   if (!segment.index) return;
+  const Buffer bytes = segment.index->encode(segment.info);
+  if (!context_.has_room(bytes.size())) return;
   const std::string index_path = path() + "/" + disklog::index_name(segment.info.base, segment.info.version);
-  auto written = disklog::write_file(context_.disk, index_path, segment.index->encode(segment.info));
+  auto written = disklog::write_file(context_.disk, index_path, bytes);
   if (written) context_.disk.close(*written);
 }
 
 Status PartitionLog::write_ending() {
   write_index(active());
   save_manifest();  // it tells the size of the active segment, which only a clean start trusts
-  return write_snapshot();
+  // The snapshot only spares the next start some reading, which is not worth the reserve.
+  return context_.has_room(0) ? write_snapshot() : Ok{};
 }
 
 std::string PartitionLog::segment_path(const disklog::SegmentInfo& info) const {

@@ -401,6 +401,40 @@ TEST(Store, AFullDiskTakesNoRecordThatWouldFitItsSegment) {
   EXPECT_EQ(world.append(p, {.value_bytes = 100}).error, 0);
 }
 
+TEST(Store, FilesThatCanBeRebuiltLeaveTheReserveAlone) {
+  StoreWorld world;
+  world.config.free_bytes_min = 1 << 20;
+  world.open();
+  Partition& p = world.create(1);
+  for (int segment = 0; segment < 20; ++segment) {
+    if (segment > 0) std::ignore = p.log().roll(world.wall.value());
+    ASSERT_EQ(world.append(p, {.value_bytes = 100}).error, 0);
+    world.commit();
+  }
+  world.idle_checkpoint();
+  world.kill();
+  const auto files_ending = [&](std::string_view ending) {
+    std::vector<std::string> found = world.disk.files();
+    std::erase_if(found, [&](const std::string& path) { return !path.ends_with(ending); });
+    return found;
+  };
+  ASSERT_EQ(files_ending(".index").size(), 19U);
+  for (const std::string& path : files_ending(".index")) world.disk.lose_file(path);
+  world.disk.set_capacity(world.disk.used_bytes() + (512 << 10));
+
+  world.open();
+  EXPECT_EQ(testing::read_all(*world.store->find(partition_id(1))), 20);
+  const std::string last_snapshot = disklog::snapshot_name(Offset{20});
+  world.close();
+  EXPECT_EQ(files_ending(".index").size(), 0U);
+  EXPECT_EQ(files_ending(last_snapshot).size(), 0U);
+
+  world.disk.set_capacity(std::uint64_t{1} << 40);
+  world.open();
+  EXPECT_EQ(testing::read_all(*world.store->find(partition_id(1))), 20);
+  EXPECT_GE(files_ending(".index").size(), 19U);
+}
+
 TEST(Store, RetentionBySizeAndTimeSurvivesACrash) {
   StoreWorld world;
   world.open();
