@@ -4,6 +4,7 @@
 
 #include "cloud-broker/cluster/state.h"
 #include "cloud-broker/cluster/timeouts.h"
+#include "cloud-broker/tier/claims.h"
 
 namespace edgelog::broker::cluster {
 
@@ -31,6 +32,7 @@ bool Cluster::alone() const {
 }
 
 bool Cluster::cut_off() const {
+  static_assert(deposed_after < tier::controller_overlap_max);
   return self_.stage == Stage::active && state_->answered + deposed_after <= ports_.timer.now() && !lone_voter();
 }
 

@@ -44,7 +44,7 @@ void OtherClaims::observe(std::span<const Claim> others, Instant asked, WallMill
     const auto [found, is_new] = holders_.try_emplace(claim.holder, Holder{claim, asked, asked, wall});
     Holder& holder = found->second;
     if (!is_new && claim.until <= holder.latest.until) continue;
-    if (!is_new && claim.until > holder.first_seen_wall + duration_) ++holder.renewals;
+    if (!is_new && claim.until > holder.first_seen_wall + controller_overlap_max + duration_) ++holder.renewals;
     holder.latest = claim;
     // Its holder may have a longer interval than this cluster.
     const std::int64_t left_ms = std::min(claim.until.value() - wall.value(), to_millis(claim_duration_max));

@@ -26,6 +26,8 @@ std::optional<Claim> parse_claim(std::string_view key);
 // A claim outlasts one renewal that fails.
 constexpr Duration claim_duration(Duration interval) { return Duration{interval.value() * 5 / 2 + seconds(3).value()}; }
 inline constexpr Duration claim_interval_max = seconds(60);
+// A deposed controller that is cut off may renew its claim for so long after its successor's election.
+inline constexpr Duration controller_overlap_max = seconds(2);
 // The latest time until which one of the claims holds, or 0. A claim from a clock that is far ahead does not count.
 WallMillis claimed_until(std::span<const Claim> claims, WallMillis wall);
 
@@ -48,7 +50,7 @@ class OtherClaims {
     Claim latest;
     Instant first_seen, silent_at;
     WallMillis first_seen_wall;
-    int renewals = 0;  // that were written after it was first seen
+    int renewals = 0;  // that no predecessor can have written
   };
 
   const Duration duration_;

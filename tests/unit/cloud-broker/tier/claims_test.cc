@@ -32,6 +32,15 @@ TEST_F(OtherClaimsTest, APredecessorsClaimLapsesAndMakesNoRival) {
   EXPECT_TRUE(claims.is_sole_owner(at(112)));
 }
 
+// Brokers that have just restarted elect a controller at once, before the former one knows that it is cut off.
+TEST_F(OtherClaimsTest, APredecessorsLastRenewalsMakeNoRival) {
+  for (const int second : {0, 1, 2}) list(second, second);
+  EXPECT_TRUE(claims.rivals().empty());
+  EXPECT_FALSE(claims.is_sole_owner(at(2)));
+  for (const int second : {3, 4}) list(second, second);
+  EXPECT_FALSE(claims.rivals().empty());
+}
+
 TEST_F(OtherClaimsTest, WhoeverRenewsIsARivalUntilItFallsSilent) {
   for (const int second : {0, 4, 8, 12}) list(second, second);
   EXPECT_EQ(claims.rivals(), std::set<std::string>{"first-fork"});
