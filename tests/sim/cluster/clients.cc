@@ -101,6 +101,7 @@ void World::look_at_topics(int broker) {
         administering_ = false;
         if (response == nullptr || !settled) return;
         for (const auto& [name, id] : known) {
+          if (name == events_topic && events_deleted_) continue;  // The deletion may have overtaken this request.
           const bool there = std::any_of(response->topics.begin(), response->topics.end(),
                                          [&name = name](const auto& topic) { return topic.name == name; });
           checker_.expect(there, Check::topics,

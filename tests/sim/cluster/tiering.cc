@@ -143,6 +143,7 @@ void World::end_tiering() {
                   [] { return "the history cannot be read"; });
   checker_.expect(pass_until(seconds(60), [&] { return unfinished().empty(); }), Check::caught_up, unfinished);
   if (!checker_.failure.empty() || chance(1, 2)) return;
+  say("the topic {} is deleted", events_topic);
   tiers.deleted_topics.insert(topics_.at(events_topic));
   wire::DeleteTopicsRequest request;
   request.topics.push_back({events_topic, {}});
