@@ -712,7 +712,7 @@ webhooks:
           schema: {type: integer, format: int64}
         - name: X-Edgelog-Again
           in: header
-          description: '1 if a query has computed it again after a restore.'
+          description: '1 if it concerns the past: after a restore, a replay, an import, a start in the past or a replaced meter. It may still be new to you.'
           schema: {type: integer, enum: [1]}
       requestBody:
         description: 'The value of the record, unchanged, or null for a tombstone. Events of the shipped mappings fit event.schema.json.'

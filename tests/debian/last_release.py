@@ -121,6 +121,10 @@ class Installation:
         await_ready(server, 9292)
         self.traffic.check()
         print(server.type(follow('sudo edgelog setup HOST').replace('HOST', SERVER)))
+        follow('add each login with a wildcard again')
+        for command in re.findall(r'(?m)^sudo edgelog user add .*', PAGE):
+            print(server.type(command))
+        server.type('sudo systemctl restart edgelog-gateway edgelog-streams edgelog-connect')  # Their passwords must still fit.
         self.traffic.check()
         follow('Upgrade the sites last')
         site.type('sudo apt install ./edgelog-agent_*.deb')
