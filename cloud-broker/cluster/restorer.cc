@@ -13,16 +13,11 @@ constexpr Duration refused_pause = seconds(1);
 constexpr std::size_t observers_per_ms = 100;  // of the pause between two scans
 constexpr ProducerId before_all{INT64_MIN};
 
-// A replica that skips takes them before its first record (K19), any other observer after its last.
+// Every observer takes them after its last record, since its own snapshots may lack those of deleted records. One that
+// skips also takes them before its first (K19).
 bool wants_producers(const Replica& replica) {
   if (replica.truncating()) return false;
   return replica.awaits_producers() ? replica.core.leader().has_value() : replica.core.restored();
-}
-
-// Its own log tells a rebuilt replica of all later producers, unless compaction removed their batches.
-bool knows_producers(const Replica& replica) {
-  return replica.core.rebuilds() && !replica.partition->settings().cleanup_compact &&
-         !lacks_snapshot(*replica.partition);
 }
 }  // namespace
 
@@ -56,7 +51,7 @@ void Restorer::end_of_turn(const std::function<bool(const PartitionId&)>& may_jo
       continue;
     }
     if (replica.truncating() || !replica.core.restored()) continue;
-    if ((knows_producers(replica) || store_producers(id, replica)) && may_join(id)) {
+    if (store_producers(id, replica) && may_join(id)) {
       replicas_.join(replica);
       copies_.erase(id);
     }

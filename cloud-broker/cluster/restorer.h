@@ -1,7 +1,7 @@
 #pragma once
 // Brings this broker's observers back among the voters: when a replica has all that its leader vouched for, it takes
-// over the leader's producers too, waits until a checkpoint has them, and joins. One that skips deleted records takes
-// the producers first. Shard thread only.
+// over the leader's producers too, waits until a checkpoint has them, and joins. One that skips deleted records also
+// takes them before it fetches. Shard thread only.
 #include <map>
 #include <optional>
 

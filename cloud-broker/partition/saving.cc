@@ -172,9 +172,8 @@ void PartitionLog::load_snapshot() {
   confirmed_snapshot_ = std::min(confirmed_snapshot_, newest_snapshot());
   // Retention took what an older snapshot would need.
   const Offset base = segments_.front().info.base;
-  // An observer gets them with its copy; one that skips got them before its first marker.
-  const bool to_come = vote_ == observer && (!vote_floor_.set || epochs_.empty());
-  if (newest_snapshot() < base && base > Offset{0} && !to_come)
+  // An observer gets them from its leader before it joins.
+  if (newest_snapshot() < base && base > Offset{0} && vote_ != observer)
     damage("no producer snapshot can be read for the beginning of the log");
 }
 
@@ -191,8 +190,7 @@ void PartitionLog::write_index(const Segment& segment) {
 Status PartitionLog::write_ending() {
   write_index(active());
   save_manifest();  // it tells the size of the active segment, which only a clean start trusts
-  // The snapshot only spares the next start some reading, which is not worth the reserve.
-  return context_.has_room(0) ? write_snapshot() : Ok{};
+  return write_snapshot();
 }
 
 std::string PartitionLog::segment_path(const disklog::SegmentInfo& info) const {

@@ -95,6 +95,56 @@ TEST_F(DamageOfTwo, TheWholeReplicaLeadsThoughTheOtherHadUncommittedRecords) {
   expect_whole({first, follower}, 11);
 }
 
+// The follower's disk is replaced, and the leader dies once it has sent the records, but not yet its producers. So the
+// follower gets its vote back with a floor (R8).
+class UnfinishedCopy : public DamageOfTwo {
+ protected:
+  void copy_until_floor(int records) {
+    follower = second->shard().store().find(id) != nullptr ? second : third;
+    ASSERT_EQ(produce({.producer = ProducerId{7}, .epoch = 0, .sequence = 0}).base_offset, Offset{10});
+    write(2 + records);
+    ASSERT_EQ(delete_before(Offset{13}), wire::ErrorCode::none);
+    replace_disk(follower);
+    ASSERT_TRUE(passes_until([&](const auto& copy) { return copy.end() == Offset{13 + records}; }));
+    first->kill(false);
+    cluster.pass(seconds(5));
+    follower->kill(false);
+    follower->start();
+    first->start();
+    ASSERT_TRUE(passes_until([](const auto& copy) { return copy.vote_floor().set; }));
+  }
+  bool passes_until(const std::function<bool(const edgelog::broker::Partition&)>& done) {
+    for (int step = 0; step < 200'000; ++step) {
+      if (const auto* const copy = follower->shard().store().find(id); copy != nullptr && done(*copy)) return true;
+      cluster.pass(microseconds(100));
+    }
+    return false;
+  }
+  void expect_leaders_producers() {
+    cluster.pass(seconds(10));
+    EXPECT_FALSE(follower->cluster().observes());
+    EXPECT_EQ(log(follower).log().producers().snapshot(), log(first).log().producers().snapshot());
+  }
+  Node* follower = nullptr;
+};
+
+TEST_F(UnfinishedCopy, IsNotTakenForDamagedAtTheNextStart) {
+  copy_until_floor(1);
+  first->kill(false);
+  cluster.pass(seconds(1));
+  follower->kill(true);
+  follower->start();
+  EXPECT_EQ(log(follower).damage(), "");
+  first->start();
+  expect_leaders_producers();
+}
+
+TEST_F(UnfinishedCopy, GetsTheProducersOfDeletedRecordsThoughItHasASnapshot) {
+  copy_until_floor(5);
+  ASSERT_TRUE(log(follower).remembers(Offset{13}));
+  expect_leaders_producers();
+}
+
 // The checksum of a batch does not cover its leader epoch.
 TEST_F(Damage, AFlippedEpochBelowTheCheckpointMakesNoReplicaTheOnlyVoter) {
   constexpr std::uint64_t second_byte_of_epoch = 13;

@@ -420,18 +420,20 @@ TEST(Store, FilesThatCanBeRebuiltLeaveTheReserveAlone) {
   };
   ASSERT_EQ(files_ending(".index").size(), 19U);
   for (const std::string& path : files_ending(".index")) world.disk.lose_file(path);
-  world.disk.set_capacity(world.disk.used_bytes() + (512 << 10));
 
   world.open();
-  EXPECT_EQ(testing::read_all(*world.store->find(partition_id(1))), 20);
-  const std::string last_snapshot = disklog::snapshot_name(Offset{20});
+  Partition& reopened = *world.store->find(partition_id(1));
+  ASSERT_EQ(world.append(reopened, {.value_bytes = 100}).error, 0);
+  world.commit();
+  world.disk.set_capacity(world.disk.used_bytes() + (512 << 10));
+  EXPECT_EQ(testing::read_all(reopened), 21);
   world.close();
   EXPECT_EQ(files_ending(".index").size(), 0U);
-  EXPECT_EQ(files_ending(last_snapshot).size(), 0U);
+  EXPECT_EQ(files_ending(disklog::snapshot_name(Offset{21})).size(), 0U);
 
   world.disk.set_capacity(std::uint64_t{1} << 40);
   world.open();
-  EXPECT_EQ(testing::read_all(*world.store->find(partition_id(1))), 20);
+  EXPECT_EQ(testing::read_all(*world.store->find(partition_id(1))), 21);
   EXPECT_GE(files_ending(".index").size(), 19U);
 }
 
