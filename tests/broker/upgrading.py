@@ -22,11 +22,11 @@ from procs import Process, Trouble, has_librdkafka, programs, raise_when_stopped
 
 from tests.broker.cluster import SKIPPED, Reader, Writer, await_replicas, choose_librdkafka, different_replicas, make_topic
 from tests.broker.moving import finish, step
-from tests.support import harness
+from tests.support import harness, released_tree
+from tests.support.released_tree import RELEASE
 
 ROOT = harness.ROOT
 
-RELEASE = '81cb3e4a'  # the last release, which is the only one that tests compile
 BASE_PORT, RATE = 22_800, 500
 STOP_SECONDS = 90  # systemd's default
 
@@ -39,10 +39,8 @@ def build_release(*names: str) -> Path | None:
     with tree.with_suffix('.lock').open('a') as lock:
         fcntl.flock(lock, fcntl.LOCK_EX)  # Several tests need the same release, and they may run side by side.
         if not all((bin_dir / name).exists() for name in names):
-            archive = subprocess.run(['git', '-C', ROOT, 'archive', RELEASE], capture_output=True, check=False)
-            if archive.returncode:
+            if not released_tree.unpack(tree):
                 return None
-            subprocess.run(['tar', '-x', '-C', tree], input=archive.stdout, check=True)
             # Nobody can change that code any more for a newer compiler, or for its warnings, which CI=true makes errors.
             as_released = {'CI': '', 'CC': '/usr/bin/gcc', 'CXX': '/usr/bin/g++'}
             subprocess.run([tree / 'run', 'build', 'release', *names], cwd=tree, env=os.environ | as_released, check=True)

@@ -14,7 +14,6 @@ import tempfile
 from collections.abc import Iterable
 from pathlib import Path
 
-from tests.broker.upgrading import RELEASE
 from tests.debian import systems
 from tests.debian.packages import SERVER, await_ready, packaged, type_quick_start
 from tests.debian.released import programs_of_last_release
@@ -22,6 +21,7 @@ from tests.debian.systems import ROOT, System, booted, machines, until
 from tests.debian.traffic import Traffic
 from tests.deploy.history import History
 from tests.support import harness
+from tests.support.released_tree import RELEASE
 
 SERVICES = {SERVER: ('broker', 'connect', 'console', 'enrol', 'gateway', 'streams', 'watch'), 'site-1': ('agent',)}
 SERVER_PACKAGES = './edgelog{,-broker,-connect,-gateway,-server,-streams}_*.deb'

@@ -23,13 +23,13 @@ import textwrap
 import time
 from pathlib import Path
 
-from tests.broker.upgrading import RELEASE
 from tests.debian import systems, thermostat
 from tests.debian.released import built_release
 from tests.debian.systems import ROOT, booted, machines, until
 from tests.deploy.history import History
 from tests.support import harness
 from tests.support.alerting import MailServer
+from tests.support.released_tree import RELEASE
 
 SERVER = 'log.example.org'
 INSTALL_SERVER = 'sudo apt install ./edgelog{,-broker,-connect,-gateway,-server,-streams}_*.deb'

@@ -3,9 +3,10 @@
 import subprocess
 from pathlib import Path
 
-from tests.broker.upgrading import RELEASE, build_release
+from tests.broker.upgrading import build_release
 from tests.support import harness
 from tests.support.harness import ROOT
+from tests.support.released_tree import RELEASE
 
 
 def programs_of_last_release() -> Path:

@@ -4,7 +4,6 @@ They run in that release's own tree, so they use its examples, queries and setti
 statements that tests/released/differences.toml names."""
 
 import functools
-import os
 import subprocess
 import sys
 import tempfile
@@ -13,10 +12,9 @@ from xml.etree import ElementTree
 
 import pytest
 
-from tests.broker.upgrading import RELEASE
-from tests.compat import packages
 from tests.e2e import differences
-from tests.support import harness
+from tests.support import harness, released_tree
+from tests.support.released_tree import RELEASE
 
 pytestmark = [pytest.mark.full, pytest.mark.apart]
 
@@ -38,11 +36,9 @@ NAMES = [f'{folder}.{name}' for folder, names in SUITES.items() for name in name
 @pytest.fixture
 def tree():
     """A copy of the release for one suite, which rewrites its file."""
-    archive = subprocess.run(['git', '-C', harness.ROOT, 'archive', RELEASE], capture_output=True, check=False)
-    if archive.returncode:
-        harness.skip(f'needs {RELEASE} in git')
     with tempfile.TemporaryDirectory(prefix='edgelog-release-') as name:
-        subprocess.run(['tar', '-x', '-C', name], input=archive.stdout, check=True)
+        if not released_tree.unpack(Path(name)):
+            harness.skip(f'needs {RELEASE} in git')
         Path(name).chmod(0o755)  # Some tests run programs as other users.
         yield Path(name).resolve()
 
@@ -63,20 +59,16 @@ def run_released(tree, suite, source, only):
     report = tree / 'report.xml'
     report.unlink(missing_ok=True)
     print(f'{RELEASE}: {suite}' + (f'; {only} must now fail, since one row is left out' if only else ''), flush=True)
-    environment = {
-        'PYTHONPATH': harness.PYTHONPATH.replace(str(harness.ROOT), str(tree)),
-        'PYTHONDONTWRITEBYTECODE': '1',  # Two texts of one length, written in the same second, would share their bytecode.
-        'EDGELOG_CACHE': str(packages.CACHE),
-    }
+    environment = released_tree.environment(tree)
     options = [f'--suite={suite}', f'--bin={harness.options.bin}', f'--junit-xml={report}', '-k', only]
     done = subprocess.run(
-        [sys.executable, '-m', 'pytest', '-q', file_of(suite), *options], cwd=tree, env=os.environ | environment, check=False
+        [sys.executable, '-m', 'pytest', '-q', file_of(suite), *options], cwd=tree, env=environment, check=False
     )
     assert done.returncode in (pytest.ExitCode.OK, pytest.ExitCode.TESTS_FAILED), 'the tests did not run to their end'
     return [(case.get('name'), outcome(case)) for case in ElementTree.parse(report).iter('testcase')]
 
 
-@pytest.mark.needs('clients', 'garage', 'lake_readers', 'ntfy')
+@pytest.mark.needs('last_release')
 @pytest.mark.parametrize('suite', NAMES)
 def test_only_the_listed_results_differ(suite, tree):
     assert set(DIFFERENCES) <= set(NAMES)

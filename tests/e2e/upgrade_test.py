@@ -23,11 +23,12 @@ import pytest
 from procs import Process, metrics, ready, say, wait_until, write_text
 
 from tests.broker.tiered_test import remote_flags, tier_metric
-from tests.broker.upgrading import RELEASE, build_release, stop_for_upgrade
+from tests.broker.upgrading import build_release, stop_for_upgrade
 from tests.e2e.upgrade_estate import QUIET_TOPICS, EnrolledSite, Estate
 from tests.e2e.upgrade_sight import EVERYWHERE, OF_ALL_TOPICS, PASSWORD, TOKENS, VIEWERS, Audience, Sight
 from tests.e2e.upgrade_world import QUERIES, TIMEOUT, TOPIC, WINDOW_MS, post
 from tests.support import buckets, harness, lake_readers
+from tests.support.released_tree import RELEASE
 from tests.support.thermostat import Thermostats
 
 pytestmark = pytest.mark.full

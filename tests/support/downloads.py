@@ -9,15 +9,25 @@ import functools
 import os
 import subprocess
 import sys
+import tempfile
+from pathlib import Path
 
 from tests.compat import kafka, packages
 from tests.connect import kafka_connect
 from tests.e2e.readers_test import CLIENTS
-from tests.support import buckets, harness, hub_packages, lake_readers
+from tests.support import buckets, harness, hub_packages, lake_readers, released_tree
 
 
 def flink():
     packages.run('Flink', sys.executable, str(harness.ROOT / 'examples/flink/run.py'), '--fetch')
+
+
+def last_release():
+    """What its tests need, in the versions that it names."""
+    with tempfile.TemporaryDirectory() as tree:
+        if released_tree.unpack(Path(tree)):
+            command = [sys.executable, '-m', 'tests.support.downloads', 'clients', 'garage', 'lake_readers', 'ntfy']
+            subprocess.run(command, cwd=tree, env=released_tree.environment(Path(tree)), check=True)
 
 
 def by_name(*functions):
@@ -50,7 +60,7 @@ DOWNLOADS = {
     **FROM_MAVEN,
     'lake_readers': [lake_readers.python_packages],
     'all_hubs': [hub_packages.all_hubs],
-    **by_name(packages.frameworks, packages.schemathesis, packages.openapi_python_client),
+    **by_name(last_release, packages.frameworks, packages.schemathesis, packages.openapi_python_client),
     'clients': list(CLIENTS.values()),
     **by_name(
         packages.axe_core,
