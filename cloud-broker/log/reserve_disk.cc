@@ -6,28 +6,42 @@ namespace edgelog::broker::disklog {
 
 namespace {
 constexpr std::string_view reserve_file = "reserve";
-constexpr std::uint64_t reserve_steps =
-    16;  // in which it is given up, since another program may take what is left over
+constexpr std::uint64_t reserve_steps = 16;   // One stays free for what needs space without a write, such as a sync.
+constexpr std::uint64_t reserve_parts = 256;  // A write first gets one, since another program may take what is left.
 }  // namespace
 
-// The file stays empty, so backups do not grow by it. Truncating it returns all of its space.
-void ReserveDisk::hold(std::uint64_t bytes) {
+// What the file has already needs no space.
+bool ReserveDisk::take(std::uint64_t bytes) {
   const auto file = disk_.open(reserve_file, port::OpenMode::existing_or_new);
-  if (!file) return void(held_ = 0);
-  if (bytes < held_) {
-    std::ignore = disk_.truncate(*file, 0);
-    held_ = 0;
-  }
-  if (bytes > 0 && disk_.reserve(*file, 0, bytes)) held_ = bytes;
+  if (!file) return false;
+  const bool taken = static_cast<bool>(disk_.reserve(*file, 0, bytes));
   disk_.close(*file);
+  if (taken) held_ = bytes;
+  return taken;
 }
 
-// What an earlier run held is unknown, so this one returns it and takes what it can get.
+// Only a file that shrinks returns a part of its space, so it first gets a size.
+void ReserveDisk::keep_only(std::uint64_t bytes) {
+  is_empty_ = bytes == 0;
+  const auto file = disk_.open(reserve_file, port::OpenMode::existing);
+  if (!file) return void(held_ = 0);
+  if (bytes > 0) std::ignore = disk_.truncate(*file, held_);
+  std::ignore = disk_.truncate(*file, bytes);
+  disk_.close(*file);
+  held_ = bytes;
+}
+
+// An earlier run's space is not returned, or a program that is filling the disk would take it.
 Status ReserveDisk::lock(std::string_view path) {
   TRY(disk_.lock(path));
   locked_ = true;
-  held_ = wanted_;
-  hold(0);
+  const auto before = disk_.free_bytes();
+  std::uint64_t parts = wanted_ > 0 ? reserve_parts : 0;
+  while (parts > 0 && !take(wanted_ * parts / reserve_parts)) --parts;
+  if (parts == 0) keep_only(0);  // On a full disk, a file system may refuse even what the file has.
+  const auto after = disk_.free_bytes();
+  const std::uint64_t to_stay = before ? std::min(*before, wanted_ / reserve_steps) : 0;
+  if (after && *after < to_stay) keep_only(held_ - std::min(held_, to_stay - *after));
   std::ignore = free_bytes();
   return Ok{};
 }
@@ -36,15 +50,18 @@ Result<std::uint64_t> ReserveDisk::free_bytes() {
   const auto free = disk_.free_bytes();
   if (!free) return free;
   const std::uint64_t all = *free + held_, step = wanted_ / reserve_steps;
-  if (locked_ && held_ < wanted_ && *free > 2 * step) hold(std::min(wanted_, all - step));
+  if (locked_ && !is_empty_ && *free > 2 * wanted_) keep_only(0);  // so that copies of the directory do not grow by it
+  if (locked_ && held_ < wanted_ && *free > 2 * step) take(std::min(wanted_, all - step));
   return all;
 }
 
 template <class Attempt>
 auto ReserveDisk::with_space(const Attempt& attempt) {
   auto result = attempt();
+  std::uint64_t part = wanted_ / reserve_parts + 1;
   while (!result && result.error().code == Code::full && held_ > 0) {
-    hold(held_ - std::min(held_, wanted_ / reserve_steps + 1));
+    keep_only(held_ - std::min(held_, part));
+    part = std::min(2 * part, wanted_ / reserve_steps + 1);
     result = attempt();
   }
   return result;

@@ -1,5 +1,5 @@
 #pragma once
-// A disk that holds back some space in the empty file `reserve`, where no other program can take it. That space counts
+// A disk that holds back some space in the file `reserve`, where no other program can take it. That space counts
 // as free, and a write that finds the disk full gets a part of it. So the broker can start and delete although another
 // program has filled the disk (docs/internals/decisions/retention.md). Shard thread only.
 #include <algorithm>
@@ -55,12 +55,14 @@ class ReserveDisk final : public port::Disk {
   // Repeats `attempt` while the disk is full and there is space to give it.
   template <class Attempt>
   auto with_space(const Attempt& attempt);
-  void hold(std::uint64_t bytes);
+  bool take(std::uint64_t bytes);
+  void keep_only(std::uint64_t bytes);
 
   port::Disk& disk_;
   const std::uint64_t wanted_;
   std::uint64_t held_ = 0;
   bool locked_ = false;
+  bool is_empty_ = false;  // The file is known to have no size.
 };
 
 }  // namespace edgelog::broker::disklog

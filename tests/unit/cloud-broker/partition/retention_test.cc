@@ -342,6 +342,21 @@ TEST(ReserveDisk, GivesItsSpaceToWritesOnceAnotherProgramHasFilledTheDisk) {
   files.set_capacity(files.used_bytes() + (10 << 20));
   const std::uint64_t all = *disk.free_bytes();
   EXPECT_EQ(*files.free_bytes(), all - (1 << 20)) << "it is taken again";
+  EXPECT_EQ(files.contents("reserve")->size(), 0U);
+}
+
+TEST(ReserveDisk, LosesLittleToAProgramThatTakesEveryFreeByte) {
+  testing::SimDisk files;
+  const auto take_the_rest = [&] { files.set_capacity(files.used_bytes()); };
+  for (int start = 0; start < 20; ++start) {
+    disklog::ReserveDisk disk(files, 32 << 20);
+    ASSERT_TRUE(disk.lock("lock"));
+    take_the_rest();
+    EXPECT_GT(*disk.free_bytes(), 12U << 20) << start;
+    ASSERT_TRUE(disklog::write_file(disk, fmt::format("manifest{}", start), Buffer(1'000)));
+    take_the_rest();
+    files.kill();
+  }
 }
 
 }  // namespace
