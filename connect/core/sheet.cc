@@ -26,6 +26,13 @@ bool is_one_of(Type type, std::initializer_list<Type> types) { return std::range
 // A sink may have added such a column for a field, and must not refuse the records that lack that field.
 bool is_type_of_a_field(Type type) { return is_one_of(type, {Type::text, Type::float64, Type::boolean, Type::json}); }
 
+// A column of numbers would make one device of 7, 007 and 7.0.
+bool changes_name(Type type, std::string_view name) {
+  if (!is_one_of(type, {Type::int64, Type::numeric, Type::float64})) return false;
+  const auto number = text::to_number<std::int64_t>(name);
+  return !number || std::to_string(*number) != name;
+}
+
 class Layout {
  public:
   Layout(std::span<const Row> rows, const std::vector<Column>& table, const TableRules& rules, bool whole)
@@ -241,6 +248,7 @@ class Layout {
   bool put_text(std::size_t place, std::string_view text, const Row& row, Cell* cells) {
     const Column& column = table_[place];
     const std::string_view raw = column.type == Type::json ? keep(json::quoted(text)).text() : text;
+    if (changes_name(column.type, text)) return false;
     return column.parts.empty() && put(place, {Json::string, text, raw}, row, cells) == Fits::yes;
   }
 
@@ -270,9 +278,10 @@ class Layout {
     };
     for (const auto& [place, name] : {std::pair{site_, row.site}, std::pair{device_, row.device}})
       if (name && is_free(place) && !put_text(place, *name, row, cells)) set_aside(table_[place], *name);
-    if (row.event_ms && is_free(event_time_) && !put_event_time(row, *row.event_ms, cells))
-      set_aside(table_[event_time_], write_time(*row.event_ms, true));
-    return refusing;
+    if (!row.event_ms || !is_free(event_time_) || put_event_time(row, *row.event_ms, cells)) return refusing;
+    set_aside(table_[event_time_], write_time(*row.event_ms, true));
+    // A text that is too short for one time is too short for all.
+    return table_[event_time_].type == Type::text ? &table_[event_time_] : refusing;
   }
 
   static Refused refused_by_type(std::size_t index, const Column& column) {

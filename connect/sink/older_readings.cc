@@ -1,5 +1,7 @@
 #include "connect/sink/older_readings.h"
 
+#include <fmt/format.h>
+
 #include <algorithm>
 #include <set>
 
@@ -73,7 +75,14 @@ Outcome drop_older_readings(TableStore& store, const LogReader& reader, const st
   const auto has = [&](const char* name) { return std::ranges::count(columns, name, &Column::name) > 0; };
   StoredTimes times;
   TimesQuestion question{table, {keys.begin(), keys.end()}, has(device_clock_column), has(uncertain_column)};
-  question.time_column = event_column_in(columns, "event_time")->name;
+  const Column& time_column = *event_column_in(columns, "event_time");
+  if (time_column.type == Type::date)
+    return {
+        WriteStatus::failed,
+        fmt::format("the column \"{}\" of table {} is a date, so a late upload would overwrite a newer reading: make "
+                    "it a timestamp, or rename it if it means something else",
+                    time_column.name, table)};
+  question.time_column = time_column.name;
   Outcome read = store.read_times(question, times);
   if (read.write_status != WriteStatus::written) return read;
   records.clear();

@@ -166,6 +166,25 @@ def a_column_that_cannot_hold_its_value_stops_the_sink(world: Connectors, databa
     assert [worker.metric('dead_letters_total', name) for name in ('timed', 'named', 'file')] == [0, 0, 0]
 
 
+def a_column_that_would_hide_a_late_reading_stops_the_sink(world: Connectors, database: Database) -> None:
+    """Neither a day nor a text that is too short tells which of two readings is newer."""
+    tables = {'dated': 'date', 'short': 'varchar(10)'}
+    for table, kind in tables.items():
+        database.sql(f'CREATE TABLE {table} (key text PRIMARY KEY, misfits text, n int, event_time {kind})')
+    world.create('climate')
+    world.produce(
+        'climate', [{'key': 'ams/a', 'value': json.dumps({'n': n}), 'headers': dated(START - n * HOUR)} for n in (0, 1)]
+    )
+    worker = world.worker(''.join(sink(database, name=table, table=table, rows='latest') for table in tables)).start()
+    for table in tables:
+        world.wait(lambda table=table: 'make it a timestamp' in worker.reason(table), f'{table} names the remedy')
+        assert worker.metric('records_total', table) == 0
+        database.sql(f'ALTER TABLE {table} DROP COLUMN event_time, ADD COLUMN event_time bigint')
+    written(world, worker, dated=2, short=2)
+    for table in tables:
+        assert database.sql(f'SELECT n, event_time FROM {table}') == [['0', str(START)]]
+
+
 def move_to_tokyo(database: Database) -> None:
     database.sql(database.pick("ALTER DATABASE postgres SET TimeZone = 'Asia/Tokyo'", "SET GLOBAL time_zone = '+09:00'"))
 
@@ -357,6 +376,7 @@ ALL = [
     rows_stay_complete_while_the_owner_alters_the_table,
     an_owners_table_gets_site_device_and_time,
     a_column_that_cannot_hold_its_value_stops_the_sink,
+    a_column_that_would_hide_a_late_reading_stops_the_sink,
     a_sink_keeps_the_servers_zone_and_its_own_times_in_utc,
     defaults_keep_the_servers_zone_beside_times_that_lack_one,
     a_paused_server_leaves_the_originals_database_alone,

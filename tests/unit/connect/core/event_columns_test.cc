@@ -80,6 +80,18 @@ TEST(EventColumns, ThatASinkMayHaveAddedForAFieldRefuseNoRow) {
   EXPECT_EQ(sheet.cells[2].text(), R"({"device":"door"})");
 }
 
+TEST(EventColumns, OfNumbersTakeNoNameThatWouldBecomeAnother) {
+  for (const Type type : {Type::int64, Type::numeric, Type::float64}) {
+    const std::vector<Column> columns{{"device", type}, {"misfits", Type::json}};
+    TableRules rules;
+    find_event_columns(columns, {}, rules);
+    for (const std::string_view name : {"7", "007", "7.0", "-0"}) {
+      const Sheet sheet = lay_out(std::vector<Row>{{.device = name}}, columns, rules, false);
+      EXPECT_EQ(sheet.refused.size() + sheet.misfits, name == "7" ? 0U : 1U) << name;
+    }
+  }
+}
+
 TEST(EventColumns, InAnotherCaseTakeOneFieldOfEitherSpelling) {
   const Sheet sheet = event_in({{"Site", Type::text}, {"misfits", Type::json}},
                                {{"site", {Json::number, "1", "1"}}, {"Site", {Json::number, "2", "2"}}});
