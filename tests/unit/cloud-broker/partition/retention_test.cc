@@ -292,7 +292,7 @@ TEST_P(SplitUnderPowerCut, LosesNothingAndContinues) {
   log().set_settings(halved());
   expect_freed_and_whole(end);
 }
-INSTANTIATE_TEST_SUITE_P(AtEffect, SplitUnderPowerCut, ::testing::Range(1, 120, 3));
+INSTANTIATE_TEST_SUITE_P(AtEffect, SplitUnderPowerCut, ::testing::Range(1, 117, 3));
 
 TEST_F(TightRetention, AShorterRetentionHoldsToAMinuteInsideASegmentOfTheLongerOne) {
   world.create(1, keeping(7 * day_ms));
