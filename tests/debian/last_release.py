@@ -10,6 +10,7 @@ import os
 import re
 import subprocess
 import sys
+import sysconfig
 import tempfile
 from collections.abc import Iterable
 from pathlib import Path
@@ -51,6 +52,8 @@ def package_release(programs: Path | None, out: Path) -> None:
     variables = {
         'SOURCE_DATE_EPOCH': git('log', '-1', '--format=%ct', RELEASE).decode().strip(),
         'DPKG_DEB_COMPRESSOR_TYPE': 'none',
+        # Its rules would take the libstdc++ of another compiler, which no package owns.
+        'LD_LIBRARY_PATH': f'/lib/{sysconfig.get_config_var("MULTIARCH")}',
     }
     with tempfile.TemporaryDirectory() as tree:
         subprocess.run(['tar', '-x', '-C', tree], input=archive, check=True)
