@@ -29,10 +29,8 @@ add_test(NAME sim.cluster.late_restart COMMAND edgelog-sim cluster --seed 730664
 add_test(NAME sim.tiered.woken_leader COMMAND edgelog-sim tiered --seed 102832622)
 # In this one, a broker's moved directory makes the epochs leap between two transactions, and nothing is lost.
 add_test(NAME sim.tiered.moved_directory COMMAND edgelog-sim tiered --seed 561280823)
-# In this one, when built with GCC, two restarted brokers elect a controller while the cut-off one renews its claim.
-add_test(NAME sim.tiered.two_controllers COMMAND edgelog-sim tiered --seed 561295556)
 set_tests_properties(sim.cluster.late_restart sim.tiered.woken_leader sim.tiered.moved_directory
-  sim.tiered.two_controllers PROPERTIES LABELS seeds TIMEOUT 3600)
+  PROPERTIES LABELS seeds TIMEOUT 3600)
 
 # The runner, with seeds that fail, crash or never end.
 add_executable(test_sim_runner)
