@@ -10,7 +10,7 @@ constexpr std::uint64_t reserve_steps = 16;   // One stays free for what needs s
 constexpr std::uint64_t reserve_parts = 256;  // A write first gets one, since another program may take what is left.
 }  // namespace
 
-// What the file has already needs no space.
+// Holds `bytes` in all. It succeeds on a full disk if the file has that space already.
 bool ReserveDisk::take(std::uint64_t bytes) {
   const auto file = disk_.open(reserve_file, port::OpenMode::existing_or_new);
   if (!file) return false;
@@ -20,7 +20,7 @@ bool ReserveDisk::take(std::uint64_t bytes) {
   return taken;
 }
 
-// Only a file that shrinks returns a part of its space, so it first gets a size.
+// Truncating an empty file would return all of its space or none, so the file first grows to the size that it holds.
 void ReserveDisk::keep_only(std::uint64_t bytes) {
   is_empty_ = bytes == 0;
   const auto file = disk_.open(reserve_file, port::OpenMode::existing);

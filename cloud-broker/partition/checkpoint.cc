@@ -263,7 +263,7 @@ void StoreState::advance_close() {
   for (auto& [id, partition] : partitions) {
     PartitionLog& log = partition->log();
     if (!log.touched() || !log.damage().empty()) continue;
-    if (!context.has_room(0)) break;  // An ending only spares the next start some reading.
+    if (!context.has_room(0)) break;  // These files only speed up the next start.
     if (auto written = log.write_ending(); !written) LOG(warning, "{}: {}", log.path(), written.error().what);
   }
   begin_checkpoint(true);
