@@ -118,7 +118,7 @@ class Rollout {
     const fleet::Report& report = log_.site(site.row.agent).record->report;
     const std::string& version = report.upgrade.running.number.empty() ? report.version : report.upgrade.running.number;
     if (std::is_gteq(fleet::compare({version}, {std::string(agent::plain_names_version)}))) return {};
-    return fmt::format("its agent is of {}, where {} means a superseded mapping; write {} (docs/connect/mappings.md)",
+    return fmt::format("its agent is of {}, where {} means a superseded mapping; write {} (docs/install/upgrade.md)",
                        version, site.retired.text, site.retired.instead);
   }
 

@@ -14,7 +14,7 @@
 namespace edgelog::agent {
 namespace {
 
-constexpr std::string_view changed_keys_page = "docs/connect/mappings.md";
+constexpr std::string_view changed_keys_page = "docs/install/upgrade.md";
 
 std::set<std::string> retired_settings_of(const std::vector<InputConfig>& inputs) {
   std::set<std::string> settings;
