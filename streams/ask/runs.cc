@@ -65,9 +65,7 @@ const StoredRow* decode_at_booked_time(RowDecoder& decoder, const Source& source
   if (source.counters.empty() || event.time == 0 || meter::booked_at(event.time) == event.time)
     return decoder.decode(event);
   Event booked = event;
-  booked.time = meter::booked_at(event.time);
-  if (event.event_time == event.time) booked.event_time = booked.time;
-  if (event.arrival_time == event.time) booked.arrival_time = booked.time;
+  booked.move_to_booked_time();
   const StoredRow* const row = decoder.decode(booked);
   return row == nullptr || has_counter_reading(source, *row) ? row : decoder.decode(event);
 }

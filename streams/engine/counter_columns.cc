@@ -3,10 +3,14 @@
 #include <algorithm>
 #include <cmath>
 #include "common/meter/counter.h"
+#include "common/meter/intervals.h"
 #include "common/text/numbers.h"
 
 namespace edgelog::streams {
 namespace {
+
+// A replacement at the time of a reading comes before it, also if that reading is booked earlier.
+meter::Reading reading_of(const StoredRow& row, double value) { return {meter::read_at(row.time()), value}; }
 
 // A view may have kept more earlier rows than meter::history, or one row for each of several counters. Neither may
 // change the result.
@@ -15,7 +19,7 @@ std::vector<meter::Reading> last_readings(std::span<const StoredRow> earlier, st
   for (std::size_t i = earlier.size(), zeros = 0, others = 0; i-- > 0 && others < meter::history;) {
     if (i > 0 && earlier[i].order() == earlier[i - 1].order()) continue;
     const auto value = counter_reading(earlier[i], field);
-    if (value && ++(*value == 0 ? zeros : others) <= meter::history) readings.push_back({earlier[i].time(), *value});
+    if (value && ++(*value == 0 ? zeros : others) <= meter::history) readings.push_back(reading_of(earlier[i], *value));
   }
   std::ranges::reverse(readings);
   return readings;
@@ -28,7 +32,7 @@ std::vector<meter::Step> steps_of(std::span<const StoredRow> rows, const Source&
   std::vector<std::size_t> places;
   for (std::size_t i = 0; i < rows.size(); ++i)
     if (const auto value = counter_reading(rows[i], field)) {
-      readings.push_back({rows[i].time(), *value});
+      readings.push_back(reading_of(rows[i], *value));
       places.push_back(i);
     }
   const auto replacements = find ? find(source, rows.front().row.key, field) : std::span<const meter::Replacement>();

@@ -2,8 +2,10 @@
 
 #include <algorithm>
 #include <cmath>
+#include <utility>
 
 #include "common/base/hash.h"
+#include "common/meter/intervals.h"
 #include "common/text/history.h"
 #include "common/text/iso8601.h"
 #include "common/text/numbers.h"
@@ -63,7 +65,7 @@ void Event::use_headers(const Query& query, const EventHeaders& headers) {
     if (times.clock.empty()) times.time = {};
     use_time_headers(import.empty() ? query.time_source : TimeSource::event, times, !headers.uncertain.empty());
   }
-  if (!import.empty()) return;
+  if (!import.empty()) return book_reading(query);
   if (!headers.task.empty() && looks_like_result()) use_result_headers(headers.task, headers.row);
   if (!revision && has_round_timestamp && !headers.source.empty()) use_source_header(query, headers.source);
   use_time_field(query);
@@ -123,6 +125,26 @@ void Event::use_time_field(const Query& query) {
   time_fault = nullptr;
   time = parsed;
   if (timestamp < 0) timestamp = time;
+}
+
+// Live readings stay where they are, since queries that have run have counted them there.
+void Event::book_reading(const Query& query) {
+  const Source& own = query.sources[source];
+  if (own.counters.empty() || time <= 0 || meter::booked_at(time) == time) return;
+  thread_local Decoder decoder;
+  const auto members = decoder.members(value.value_or(""));
+  const auto is_reading = [&](const json::Field& member) {
+    return member.value.kind != json::Kind::null && std::ranges::any_of(own.counters, [&](std::size_t field) {
+             return own.declared[field].name == member.name;
+           });
+  };
+  if (members && std::ranges::any_of(**members, is_reading)) move_to_booked_time();
+}
+
+void Event::move_to_booked_time() {
+  const Millis read = std::exchange(time, meter::booked_at(time));
+  if (event_time == read) event_time = time;
+  if (arrival_time == read) arrival_time = time;
 }
 
 }  // namespace edgelog::streams

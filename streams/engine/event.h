@@ -62,6 +62,10 @@ struct Event {
   void use_source_header(const Query& query, std::string_view header);
   // Does nothing unless the query names a field for this topic. Call it last.
   void use_time_field(const Query& query);
+  // For an import, in place of the three calls above: a counter's reading moves to meter::booked_at() its time.
+  void book_reading(const Query& query);
+  // Moves `time` there, and each of the lake's times that equals it.
+  void move_to_booked_time();
 };
 
 }  // namespace edgelog::streams

@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "common/io/loop.h"
+#include "common/meter/intervals.h"
 #include "common/text/iso8601.h"
 
 namespace edgelog::streams {
@@ -79,6 +80,7 @@ void PastChanges::withdraw(Engine& engine, Range times) {
     if (!query_.windows || times.from < engine.open()) note_stale(until_now(times.from));
     return;
   }
+  if (query_.silence > 0 && times.from > 0) times.from = meter::booked_at(times.from);
   const Range windows = engine.recompute(times);
   needs_restart_ |= engine.has_rows_of(windows);
   if (query_.early > 0) note_stale({std::max(windows.from, engine.open()), std::min(windows.to, engine.partial())});

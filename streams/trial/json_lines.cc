@@ -5,6 +5,7 @@
 #include <map>
 
 #include "common/csv/lines.h"
+#include "common/text/history.h"
 #include "common/text/uncertain_time.h"
 #include "common/text/utf8.h"
 
@@ -87,6 +88,7 @@ void JsonLines::read_headers(std::string_view headers, LineRecord& record) {
     if (parts[i] == row_header) record.row = parts[i + 1];
     if (parts[i] == source_header) record.source = parts[i + 1];
     record.uncertain |= parts[i] == text::uncertain_header;
+    record.imported |= parts[i] == text::import_header;
     record.fence |= parts[i] == "edgelog.fence";
   }
 }

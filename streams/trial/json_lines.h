@@ -22,6 +22,7 @@ struct LineRecord {
   bool wrapped = false;                              // the value is a member of the line
   std::string source;                                // the header edgelog.relay
   bool uncertain = false;
+  bool imported = false;
   bool fence = false;
 };
 

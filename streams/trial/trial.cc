@@ -41,7 +41,12 @@ Status Trial::take(const LineRecord& record) {
   for (std::size_t i = 0; i < query_.sources.size(); ++i) {
     if (!record.topic.empty() && query_.sources[i].topic != record.topic) continue;
     Event event{i, record.partition, record.offset, record.timestamp, record.timestamp, record.key, record.value};
-    event.use_time_headers(query_.time_source, {record.clock, record.device_time, record.taken}, record.uncertain);
+    event.use_time_headers(record.imported ? TimeSource::event : query_.time_source,
+                           {record.clock, record.device_time, record.taken}, record.uncertain);
+    if (record.imported) {
+      event.book_reading(query_);
+      return take(event);
+    }
     event.use_result_headers(record.task, record.row);
     if (!event.revision) event.use_source_header(query_, record.source);
     event.use_time_field(query_);

@@ -1,5 +1,6 @@
 """Running queries with windows have the years that a lake keeps."""
 
+import json
 import time
 from datetime import UTC, datetime
 
@@ -86,6 +87,35 @@ class Years(harness.TestCase):
         self.assertIn('The query days is up to date', said)
         found = {place: fields['wh'] for place, fields in queries.results('days').items()}
         self.assertEqual(found, {('north/a', day(40)): 1, ('north/a', day(10)): 1})
+
+    def test_imported_readings_at_midnight_close_their_months_as_in_an_ad_hoc_query(self):
+        world, queries, file = self.world, self.queries, self.world.folder / 'meter.json'
+        months = [int(datetime(2023 + n // 12, n % 12 + 1, 1, tzinfo=UTC).timestamp()) * 1000 for n in range(9)]
+        rows = ({'time': at, 'device': 'main', 'energy_wh': 100 * n * n} for n, at in enumerate(months))
+        file.write_text(''.join(json.dumps(row) + '\n' for row in rows))
+        sql = 'SELECT key, sum(consumption(energy_wh)) AS wh FROM climate GROUP BY key HAVING wh > 0'
+        lines = 'from.climate.energy_wh = "number"', 'window = "1mo"', 'zone = "UTC"'
+        wanted = {('north/main', at): 100 * (2 * n + 1) for n, at in enumerate(months[:-1])}
+        imported = 'import', file, '--site', 'north', '--topic', 'climate', '--yes'
+        queries.add('running', sql, *lines)
+        queries.restart()
+        world.run(*imported)
+        queries.await_results('running', 'wh', wanted)
+
+        asked = world.run('query', sql, '--window', '1mo', '--zone', 'UTC', '--json').stdout
+        events = world.run('consume', 'climate', '--json').stdout
+        tried = self.call('edgelog-streams', 'try', queries.folder / 'running.toml', stdin=events).stdout
+        for printed in (asked, tried):
+            results = [json.loads(line) for line in printed.splitlines()]
+            self.assertEqual({(one['key'], one['window_start_ms']): one['wh'] for one in results}, wanted, printed)
+
+        self.expire()
+        queries.add('new', sql, *lines, 'start = "2022-01-01"')
+        queries.restart()
+        queries.await_results('new', 'wh', wanted)
+        world.run(*imported, '--undo')
+        for name in ('running', 'new'):
+            queries.await_results(name, 'wh', {})
 
     @pytest.mark.full
     def test_records_that_expired_during_a_stop_count_and_a_correction_waits_for_the_lake(self):

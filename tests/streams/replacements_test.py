@@ -1,6 +1,7 @@
 """Running queries obey the replacements of meters that `edgelog watch` lists in edgelog.undone."""
 
 import hashlib
+import json
 
 from tests.streams import live
 from tests.streams.buildings import DAY, HOUR
@@ -47,6 +48,23 @@ class Replacements(live.TestCase):
         days = Marked(self.stage, 'days')
         eventually(days.sums, self.days(60), 60)
         self.assertEqual(len(days.records), 4)
+
+    def test_a_replacement_at_the_time_of_an_imported_reading_counts_in_the_day_that_it_closes(self) -> None:
+        file, old = self.folder / 'old.json', TODAY - 800 * DAY
+        readings = ({'time': old + n * DAY, 'device': '1', 'energy_wh': wh} for n, wh in enumerate((100, 5000, 5007)))
+        file.write_text(''.join(json.dumps(one) + '\n' for one in readings))
+        flags = '--site', 'ams', '--topic', 't', '--yes', '--anyway', '--brokers', self.stage.brokers
+        self.call('edgelog', 'import', file, *flags)
+        self.stage.query('days', USE, FIELDS, 'window = "1d"')
+        self.stage.start()
+        days = Marked(self.stage, 'days')
+
+        def both_days() -> list[int | None]:
+            return [days.sums().get(('ams/1', at)) for at in (old, old + DAY)]
+
+        eventually(both_days, [4900, 7], 60)
+        self.record(REPLACED | {'replaced_ms': old + DAY})
+        eventually(both_days, [50, 7], 60)
 
     def test_closed_and_open_windows_follow_a_replacement_and_its_removal_without_alarms(self) -> None:
         self.stage.query('days', USE, FIELDS, 'window = "1d"', 'alarm = "Used"', 'start = "earliest"')
