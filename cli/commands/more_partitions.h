@@ -4,7 +4,7 @@
 
 namespace edgelog::ops::cli {
 
-// Returns the sentences that tell the user. Fails if a source mirrors a table into the topic.
+// Returns the sentences that tell the user. Fails if the topic holds a table, whose rows must keep their partitions.
 Result<std::string> effect_of_more_partitions(Cluster& cluster, const std::string& topic,
                                               const std::vector<TopicSetting>& settings);
 

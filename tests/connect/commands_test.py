@@ -53,20 +53,23 @@ class Commands(harness.TestCase):
             self.assertIn(f'belongs to a {kind}', self.world.run('group', 'seek', f'connect-all.{kind}', *seek, code=1).stderr)
         self.assertIn('will skip 1 event', self.world.run('group', 'seek', 'connect-hook', *seek).stdout)
 
-    def test_a_mirrored_topic_gets_no_more_partitions(self):
+    def test_a_topic_that_holds_a_table_gets_no_more_partitions(self):
         world = self.world
         self.sql('CREATE TABLE people (id INTEGER PRIMARY KEY)')
         self.sql('INSERT INTO people VALUES (1), (2)')
         worker = world.worker(f'[source.people]\ntable = "people"\ndatabase = "sqlite:{self.database}"\n').start()
         harness.until(lambda: worker.metric('records_total', 'people') == 2, 'the rows')
         worker.process.stop()
+        more = 'topic', 'set', 'people', '--partitions', 4, 'segment.ms=60000', '--yes'
+        self.assertIn('the source people mirrors a table', world.run(*more, code=1).stderr)
         world.produce('people', [(f'guest-{n}', {}) for n in range(50)])
-        refusal = world.run('topic', 'set', 'people', '--partitions', 4, 'segment.ms=60000', '--yes', code=1).stderr
-        self.assertIn('the source people mirrors a table', refusal)
+        self.assertIn('people is compacted, and has records', world.run(*more, code=1).stderr)
         described = world.run('topic', 'describe', 'people').stdout
         self.assertRegex(described, r'\npeople\t1\t')
         self.assertNotIn('segment.ms\t60000\t', described)
 
+        world.run('topic', 'create', 'rooms', '--compact')
+        world.run('topic', 'set', 'rooms', '--partitions', 2, '--yes')
         world.topic('doors', [('ams/front', {'open': True})])
         said = 'Existing sites keep their partition'
         self.assertIn(said, world.run('topic', 'set', 'doors', '--partitions', 4, code=2).stderr)
