@@ -49,13 +49,13 @@ def directory(path: Path, owner: str, group: str | int, mode: int) -> None:
         new.rename(path)
 
 
-def replace(path: Path, text: str, group: str | int = 0, mode: int = 0o640) -> None:
+def replace(path: Path, text: str, group: str | int = 0, mode: int = 0o640, owner: str | int = 'root') -> None:
     """A power cut leaves the old file or the new one."""
     new = path.with_name(f'.{path.name}.new')
     with open(os.open(new, os.O_WRONLY | os.O_CREAT | os.O_TRUNC, 0o600), 'w') as file:
         file.write(text)
         file.flush()
-        shutil.chown(new, 'root', group)
+        shutil.chown(new, owner, group)
         new.chmod(mode)
         os.fsync(file.fileno())
     new.rename(path)
@@ -70,7 +70,17 @@ def create(path: Path, text: str, group: str | int = 0, mode: int = 0o640) -> No
 
 
 def edit(path: Path, text: str) -> None:
-    replace(path, text, path.stat().st_gid, path.stat().st_mode & 0o777)
+    """Keeps owner, group and mode. It follows only a link of our own user, since a service's link may lead anywhere."""
+    if path.suffix == '.toml':
+        try:
+            tomllib.loads(text)
+        except tomllib.TOMLDecodeError:
+            raise SetupError(
+                f'{path}: cannot edit this layout. Put each table before those below it, and run this command again.'
+            ) from None
+    if path.lstat().st_uid == os.geteuid():
+        path = path.resolve()
+    replace(path, text, path.stat().st_gid, path.stat().st_mode & 0o777, path.lstat().st_uid)
 
 
 def read_toml(path: Path) -> dict[str, Any]:
