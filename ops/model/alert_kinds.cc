@@ -124,7 +124,7 @@ constexpr FaultRow faults[] = {
      "Set that server's clock, and do not expire topics meanwhile. If it is right, check the sites' NTP server."},
     {"receiver", today, warning, "Commands wait at {}", "agent", "agents",
      "Start the hub or device that takes them, or correct the site's [[command]] table. They wait until they expire."},
-    {"mapping_advice", record, warning, "Sensors need your attention at {}", "agent", "agents",
+    {"mapping_advice", later, warning, "Sensors need your attention at {}", "agent", "agents",
      "Follow its advice. An undecided heat sensor raises no fire alarm."},
     {"in_memory", later, warning, "Events wait in memory at {}", "agent", "agents",
      "A power cut loses them. Mount a writable partition at the agent's data folder."},
