@@ -138,7 +138,7 @@ class GatewayRestart(ThinCase):
         self.post('cams', 100_000)
         self.wait_long(lambda: at_gateway('pieces') >= 3, 'the gateway has some pieces')
         self.server.gateway.kill()
-        self.wait_long(lambda: 'no gateway answers' in self.agent.log.read_text(), 'the agent misses its gateway')
+        self.wait_long(lambda: 'cams stay unanswered' in self.agent.log.read_text(), 'the agent misses its gateway')
         self.pool.submit(self.server.gateway.start).result()
         self.await_acknowledged(1)
         self.assertEqual([len(base64.b64decode(event['noise'])) for event in self.consumed('cams')], [100_000])

@@ -26,8 +26,8 @@ class Lake(InBrowser):
         world.start_console('--workers', admin, '--lake-token-file', str(token))
         self.browser = Browser(folder / 'profile')
         self.addCleanup(self.browser.driver.quit)
-        self.open('lake').shows('No worker reports a lake')
-        self.examine('no lake')
+        self.open('lake').shows('Not known now. No status from')
+        self.examine('no worker')
 
         world.topic('doors', [{'key': 'ams/front', 'value': '{"open":true}'}] * 1234)
         world.topic('edgelog.fleet', [heartbeat('ams-1', 'ams'), heartbeat('rtm-1', MARKUP, received=7)])

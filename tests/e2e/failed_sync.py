@@ -22,12 +22,12 @@ from procs import Process, Stack, Trouble, find_mosquitto, port_answers, say, wa
 from sites import agent_config, socket_input
 
 EXIT_SYNC_FAILED = 70
-# End of the path, and which call on it fails. Of the agent's folder the third: SQLite makes the first two and does not
-# look at what comes of them; the agent's own covers them.
+# End of the path, and which call on it fails. Of the agent's folder the fourth: the first is for changed-keys, which
+# holds no events. SQLite makes the next two and does not look at what comes of them; the agent's own covers them.
 BROKER = [('/up', 1), ('meta.new', 1), ('/log', 1), ('/log', 2), ('/journal', 1), ('/partitions', 1), ('checkpoint.0', 1),
           ('checkpoint.1', 1), ('.journal', 1), ('.journal', 2), ('.journal', 15), ('-0', 1), ('.log', 1),
           ('manifest.0', 1), ('manifest.1', 1), ('checkpoint.0', 2), ('.producers', 1)]
-AGENT_CALLS = [('/up', 1), ('agent.db-journal', 1), ('/agent', 3), ('agent.db', 1), ('agent.db-wal', 1),
+AGENT_CALLS = [('/up', 1), ('agent.db-journal', 1), ('/agent', 4), ('agent.db', 1), ('agent.db-wal', 1),
                ('agent.db-wal', 2), ('agent.db-wal', 3), ('agent.db-wal', 20), ('agent.db', 2)]
 
 
