@@ -114,7 +114,8 @@ Status Feed::take_records(const std::function<Status()>& between) {
     const std::size_t input = inputs_[record.place];
     Event event = event_of(task_.query, reader_, record);
     if (!changes_.counts(input, event) || (restored_ && restored_->repeats(reader_, record))) continue;
-    if (!task_.query.windows && event.has_headers) note_what_is_passed_on(input, record, event);
+    if (!task_.query.windows && (event.has_headers || lineage_->has_backlog(input)))
+      note_what_is_passed_on(input, record, event);
     if (event.revision && upstream_.note(input, record, event)) follow_new_writer();
     if (merge_)
       merge_->add(input, event, now);

@@ -28,6 +28,8 @@ class Lineage {
   // Stores in the checkpoints of a commit what is left of those.
   void stamp(std::vector<Checkpoint>& checkpoints);
 
+  // Otherwise a record without headers need not be noted.
+  bool has_backlog(std::size_t input) const { return !inputs_[input].backlog_ends.empty(); }
   // Each record is noted when it is read, and passed once the engine has taken it. Only in between has it headers.
   void note(std::size_t input, const Record& record);
   Headers headers_of(std::size_t input, std::int64_t offset) const;

@@ -324,7 +324,6 @@ class WebhookKeys(OneServer):
         self.assertCountEqual(by_key.values(), range(site.sent))
 
 
-@pytest.mark.full
 class Backlog(OneServer):
     """The server's copy has events that the query had yet to read, and the table has their results."""
 
@@ -397,6 +396,7 @@ class Backlog(OneServer):
         self.send(1)
         self.await_rows()
 
+    @pytest.mark.full
     def test_a_query_that_restarts_within_a_long_backlog_repeats_no_row(self):
         self.check(120_000, self.back_up, self.restore)
 
