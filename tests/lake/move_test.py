@@ -122,7 +122,9 @@ class Move(UnionTest):
         self.old.edgelog('topic', 'create', 'edgelog.devices', '--partitions', '1', '--compact')
         for device in ('a', 'b', 'c'):
             limit(self.old, device, '--above', '1')
-        self.world.edgelog('topic', 'create', 'edgelog.devices', '--partitions', '1')  # as a curious consumer does
+        self.world.watch.stop()  # It would make the topic compacted itself.
+        self.world.edgelog('topic', 'create', 'edgelog.devices', '--partitions', '1', '--if-absent')
+        self.world.edgelog('topic', 'set', 'edgelog.devices', 'cleanup.policy=delete', '--yes')  # as if a consumer had made it
         self.assertRegex(self.migrate('--dry-run'), 'Would copy 3 alarm rules.*\nWould make .* compacted.*: edgelog.devices')
         self.assertIn('Copied 3 alarm rules', self.migrate())
         self.assertIn('"compact"', self.world.edgelog('topic', 'describe', 'edgelog.devices', '--json'))
