@@ -70,10 +70,10 @@ def rows_of(readings, rooms):
 
 
 def inside_shared_window(readings):
-    """The index of a reading whose window has earlier ones of the two rooms that edit_rooms() changes in the south."""
+    """The index of a reading of the kitchen whose window has earlier ones of both southern rooms that edit_rooms() changes."""
     heard = collections.defaultdict(set)
     for at, reading in enumerate(readings):
-        if heard[reading.time_ms // WINDOW] >= {'Kitchen', 'Room2'}:
+        if reading.device == 'Kitchen' and heard[reading.time_ms // WINDOW] >= {'Kitchen', 'Room2'}:
             return at
         heard[reading.time_ms // WINDOW].add(reading.device)
     raise AssertionError('the recording has no such window')
@@ -204,7 +204,7 @@ class ExamplePipeline(harness.TestCase):
         self.expected |= rows_of(first, self.rooms)
         self.await_table()
 
-        # The outage begins within a window, of which one row must be corrected and one retracted afterwards.
+        # The outage begins within a window, of which one row must be corrected afterwards, and one must outlive its room.
         south = self.of(1, 'south') + self.of(2, 'south')
         cut = inside_shared_window(south)
         self.send(south[:cut])
@@ -217,16 +217,11 @@ class ExamplePipeline(harness.TestCase):
         self.expected |= rows_of(north, self.rooms)
         self.await_table()
 
-        # The windows that the late readings reach are computed again for their site, with the rooms as they are now.
+        # Only the rows that depend on a late reading are computed again, with the rooms as they are now.
         self.edit_rooms()
         self.sites['south'].link.restore()
-        late = {reading.time_ms // WINDOW * WINDOW for reading in south[cut:]}
-        self.expected = {
-            (key, window): row
-            for (key, window), row in self.expected.items()
-            if not (key.startswith('south/') and window in late)
-        }
-        self.expected |= {place: row for place, row in rows_of(south, self.rooms).items() if place[1] in late}
+        late = rows_of(south[cut:], self.rooms)
+        self.expected |= {place: row for place, row in rows_of(south, self.rooms).items() if place in late}
         self.await_table()
 
         last = self.of(3, 'north', 'south')
