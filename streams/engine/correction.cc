@@ -76,7 +76,7 @@ void Correction::allow_for(Expiry expiry, bool by_site) {
 }
 
 void Correction::redo(Range windows, Range anew) {
-  anew_ = anew;
+  anew_.add(anew);
   redo_ = windows;
   causes_.past.add(windows);
 }
@@ -140,7 +140,8 @@ Status Correction::note_baseline(Millis window) {
 
 Status Correction::correct_whole(Millis window) {
   // A window without rows has no result, whatever the tables say.
-  if (earlier_ && !anew_.has(window) && store_.next_to_run(window) == window) TRY(note_baseline(window));
+  if (earlier_ && !anew_.overlaps({window, window + 1}) && store_.next_to_run(window) == window)
+    TRY(note_baseline(window));
   if (!late_ || late_->of_all.overlaps({window, window + 1}) || evaluator_.may_start_window(store_, window))
     return evaluator_.correct_window(store_, window, {});
   return evaluator_.correct_window(store_, window, [&](std::string_view key) { return late_->concerns(key, window); });

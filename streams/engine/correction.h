@@ -26,6 +26,8 @@ class Correction {
   // Before the first record, for a query with tables. Only the keys for which the late records make a difference are
   // corrected, and those whose results were written after the position_mark() `late_from`.
   void keep_to_dependent_keys(std::uint32_t late_from);
+  // Exempts these windows from that.
+  void correct_all_keys(Range windows) { anew_.add(windows); }
   // After allow_for(), for each record. `delivery` may be left out if no window is before `complete_from`.
   void note(const Event& event, bool is_late, const std::optional<Delivery>& delivery);
   // After the last record. Returns the windows that retention keeps from being corrected, beyond those of single sites.
@@ -63,7 +65,8 @@ class Correction {
   WindowStore store_;
   std::optional<WindowStore> earlier_;  // the same rows without the late ones, and with the withdrawn ones
   std::uint32_t late_from_ = 0;
-  Range redo_, anew_;
+  Range redo_;
+  Ranges anew_;
   Causes causes_;
   std::int64_t rejected_ = 0;
   std::string first_rejection_;

@@ -53,6 +53,7 @@ class Corrector {
   Result<Millis> choose_sources(Millis first);
   Status choose_offsets(bool by_site, Millis ahead);
   Status give_up_deleted(bool by_site);
+  bool may_lack_withdrawn() const;
   void report_expired_results(Millis results_from);
 
   // Writes a dead letter about windows that keep their earlier results.

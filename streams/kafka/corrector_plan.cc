@@ -69,6 +69,8 @@ Status Corrector::give_up_deleted(bool by_site) {
   auto expiry = retention_.expiry(engine_);
   TRY(expiry);
   report_expired_results(expiry->results_from);
+  if (const Range undo = engine_.undo(); may_lack_withdrawn())
+    correction_->correct_all_keys({undo.from, std::min(undo.to, query_.windows.first_from(expiry->complete_from))});
   if (is_whole_) *expiry = {expiry->fixed_until, expiry->fixed_until};
   const Millis from = query_.windows.first_from(reads_all_ ? expiry->fixed_until : expiry->complete_from);
   report_lost(correction_->give_up({no_time, from}), lost_to_retention);
@@ -77,6 +79,13 @@ Status Corrector::give_up_deleted(bool by_site) {
     report_lost(correction_->give_up(hole), "the lake lacks a part of their records, so they are not computed");
   correction_->allow_for(std::move(*expiry), by_site);
   return Ok{};
+}
+
+// The lake deletes what was taken back, so nothing tells which keys rested on a record that has left the log too.
+bool Corrector::may_lack_withdrawn() const {
+  if (!tables_) return false;
+  const bool log_has_all_imports = retention_.untouched_before(engine_, nullptr) != no_time;
+  return changes_.is_erasing() || (changes_.is_undoing() && !log_has_all_imports);
 }
 
 // To retract a result, a correction has to find it.

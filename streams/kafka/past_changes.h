@@ -25,6 +25,12 @@ class PastChanges {
       return false;
     return erased_[input]->entry_of(event.offset, event.timestamp) == no_entry || event.revision.retracted;
   }
+  // The event at the time at which it counts. A version before 0.10 counted a counter's reading in the window that it
+  // opens. Those that it has taken stay there, so that no step is lost or counts twice.
+  Event booked(std::size_t input, Event event) const {
+    if (event.offset >= counted_from_[input]) event.book_reading(query_);
+    return event;
+  }
   // For a record that does not count: whether results may still rest on it.
   bool is_being_withdrawn(std::size_t input, const Event& event);
   // The records of a replay whose windows are not corrected yet, by input and offset. Their results lack them.
@@ -38,6 +44,8 @@ class PastChanges {
   Result<bool> take_entries(Engine& engine);
   // Whether some entries are taken and not yet obeyed.
   bool is_working() const { return obeyed_ < taken_; }
+  bool is_erasing() const { return list_.newest_erasure() >= obeyed_; }
+  bool is_undoing() const { return list_.newest_undo() >= obeyed_; }
   // A command may be waiting for this task's progress.
   bool is_recent() const;
   // Results with these times stay as they are, although they may rest on what was taken back.

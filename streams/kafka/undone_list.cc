@@ -111,7 +111,9 @@ void UndoneList::take(const Record& record) {
     erased_[place].add(each.offset, each.time_ms, record.offset);
     change.places[place].emplace_back(each.offset, each.time_ms);
   }
-  if (entry.changes_results()) changes_.push_back(std::move(change));
+  if (!entry.changes_results()) return;
+  (entry.kind == import ? newest_undo_ : newest_erasure_) = record.offset;
+  changes_.push_back(std::move(change));
 }
 
 // A client of its own for each task would cost threads and connections, so it has one only while it reads.

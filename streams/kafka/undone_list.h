@@ -56,6 +56,9 @@ class UndoneList {
   // Whether `edgelog replay` may have listed records for this query.
   bool has_replays() const { return has_replays_; }
 
+  std::int64_t newest_erasure() const { return newest_erasure_; }
+  std::int64_t newest_undo() const { return newest_undo_; }
+
   // It lasts as long as the list, and follows it.
   const ErasedOffsets& erased_in(const Place& place) { return erased_[place]; }
   bool hides(const KafkaReader& reader, const Record& record) const;
@@ -75,6 +78,7 @@ class UndoneList {
   const Query& query_;
   SideTopic topic_;
   bool exists_ = false, has_replays_ = false;
+  std::int64_t newest_erasure_ = no_entry, newest_undo_ = no_entry;
   Instant next_read_{};
   std::map<Place, ErasedOffsets> erased_;
   std::map<std::uint32_t, std::int64_t> imports_;  // by the bits of a producer id that stem from the import's id

@@ -88,6 +88,45 @@ class Years(harness.TestCase):
         found = {place: fields['wh'] for place, fields in queries.results('days').items()}
         self.assertEqual(found, {('north/a', day(40)): 1, ('north/a', day(10)): 1})
 
+    def test_what_is_taken_back_leaves_the_results_of_a_join_also_after_it_has_left_the_log(self):
+        world, queries, file = self.world, self.queries, self.world.folder / 'old.json'
+
+        def set_price(price):
+            (queries.folder / 'prices.csv').write_text(f'room,price\nnorth/a,{price}\nnorth/b,{price}\n')
+            queries.restart()
+
+        def import_row(age):
+            file.write_text(json.dumps({'time': day(age), 'device': 'a', 'wh': 100}))
+            world.run(*imported)
+
+        imported = 'import', file, '--site', 'north', '--topic', 'climate', '--yes', '--overlap', 'add'
+        rows = [(key, age, 1) for key in ('north/a', 'north/b') for age in (40, 30, 20)] + [('north/a', 40, 7)]
+        world.produce('climate', [timed(key, day(age), wh=1, card=card) for key, age, card in rows])
+        sql = 'SELECT key, sum(wh * price) AS n FROM climate JOIN prices ON room = key GROUP BY key'
+        queries.add('bills', sql, SUMS[1], 'window = "1d"', 'tables.prices = "prices.csv"')
+        set_price(1)
+        wanted = {(key, day(age)): 1 for key, age, _ in rows} | {('north/a', day(40)): 2}
+        queries.await_results('bills', 'n', wanted)
+        self.expire()
+
+        set_price(2)
+        import_row(20)
+        queries.await_results('bills', 'n', wanted | {('north/a', day(20)): 202})
+        world.run(*imported, '--undo')
+        wanted['north/a', day(20)] = 2  # The log has the import, so north/b keeps its price.
+        queries.await_results('bills', 'n', wanted)
+
+        import_row(30)
+        queries.await_results('bills', 'n', wanted | {('north/a', day(30)): 202})
+        self.expire()
+        world.run(*imported, '--undo')
+        wanted |= {('north/a', day(30)): 2, ('north/b', day(30)): 2}
+        queries.await_results('bills', 'n', wanted)
+
+        set_price(3)
+        world.run('erase', 'climate', '--where', 'card=7', '--yes')
+        queries.await_results('bills', 'n', wanted | {('north/a', day(40)): 3, ('north/b', day(40)): 3})
+
     def test_imported_readings_at_midnight_close_their_months_as_in_an_ad_hoc_query(self):
         world, queries, file = self.world, self.queries, self.world.folder / 'meter.json'
         months = [int(datetime(2023 + n // 12, n % 12 + 1, 1, tzinfo=UTC).timestamp()) * 1000 for n in range(9)]
