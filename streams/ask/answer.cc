@@ -293,7 +293,7 @@ Status Answer::run_windows(Evaluator& evaluator) {
   if (question_.from) TRY(store.drop_before(query_.windows.first_containing(*question_.from)));
   RowDecoder decoder(query_, *select_, period_);
   const auto take = [&](const Event& event) -> Status {
-    const StoredRow* const row = decoder.decode(event);
+    const StoredRow* const row = decode_at_booked_time(decoder, query_.sources[event.source], event);
     return row == nullptr ? Ok{} : store_row(store, query_.windows, *row);
   };
   TRY(period_.events().replay(take));

@@ -60,17 +60,16 @@ bool groups_rows(const Query& query) {
   return false;
 }
 
-// A reading at midnight closes the day before it. SQL groups by the row's time, so that has to lie in that day.
+}  // namespace
+
 const StoredRow* decode_at_booked_time(RowDecoder& decoder, const Source& source, const Event& event) {
-  if (source.counters.empty() || event.time == 0 || meter::booked_at(event.time) == event.time)
+  if (source.counters.empty() || event.revision || event.time == 0 || meter::booked_at(event.time) == event.time)
     return decoder.decode(event);
   Event booked = event;
   booked.move_to_booked_time();
   const StoredRow* const row = decoder.decode(booked);
   return row == nullptr || has_counter_reading(source, *row) ? row : decoder.decode(event);
 }
-
-}  // namespace
 
 void RunPacker::add(std::size_t source, const Row& row) {
   begin_row(source, row.key, windows_ ? StoredRow{source, row}.time() : 0).put_bytes(row.cells);

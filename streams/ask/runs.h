@@ -10,6 +10,9 @@ namespace edgelog::streams {
 
 using TakeRun = std::function<Status(const StoredRow& run)>;
 
+// A reading at midnight closes the day before it. SQL groups by the row's time, so that has to lie in that day.
+const StoredRow* decode_at_booked_time(RowDecoder& decoder, const Source& source, const Event& event);
+
 // Joins consecutive rows. One thread.
 class RunPacker {
  public:

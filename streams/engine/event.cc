@@ -65,7 +65,7 @@ void Event::use_headers(const Query& query, const EventHeaders& headers) {
     if (times.clock.empty()) times.time = {};
     use_time_headers(import.empty() ? query.time_source : TimeSource::event, times, !headers.uncertain.empty());
   }
-  if (!import.empty()) return book_reading(query);
+  if (!import.empty()) return;
   if (!headers.task.empty() && looks_like_result()) use_result_headers(headers.task, headers.row);
   if (!revision && has_round_timestamp && !headers.source.empty()) use_source_header(query, headers.source);
   use_time_field(query);
@@ -127,10 +127,10 @@ void Event::use_time_field(const Query& query) {
   if (timestamp < 0) timestamp = time;
 }
 
-// Live readings stay where they are, since queries that have run have counted them there.
+// Another query's result has the time at which its window begins, and belongs to that window.
 void Event::book_reading(const Query& query) {
   const Source& own = query.sources[source];
-  if (own.counters.empty() || time <= 0 || meter::booked_at(time) == time) return;
+  if (own.counters.empty() || revision || time <= 0 || meter::booked_at(time) == time) return;
   thread_local Decoder decoder;
   const auto members = decoder.members(value.value_or(""));
   const auto is_reading = [&](const json::Field& member) {

@@ -50,7 +50,7 @@ struct Event {
 
   // Whether use_headers() may have something to do. Looking for headers is dear.
   bool may_need_headers(const Query& query) const;
-  // Does all that the calls below do.
+  // Does all that the four calls below do.
   void use_headers(const Query& query, const EventHeaders& headers);
   // Needed only if Query::reads_time_headers().
   void use_time_headers(TimeSource wanted, const text::TimeHeaders& headers, bool marked_uncertain);
@@ -62,7 +62,7 @@ struct Event {
   void use_source_header(const Query& query, std::string_view header);
   // Does nothing unless the query names a field for this topic. Call it last.
   void use_time_field(const Query& query);
-  // For an import, in place of the three calls above: a counter's reading moves to meter::booked_at() its time.
+  // Moves a counter's reading to meter::booked_at() its time, which has to be settled before.
   void book_reading(const Query& query);
   // Moves `time` there, and each of the lake's times that equals it.
   void move_to_booked_time();

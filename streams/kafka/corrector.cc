@@ -160,7 +160,7 @@ Status Corrector::take(const Record& record) {
   if (phase_ == Phase::results) return take_result(record);
   if (tables_ && tables_->repeats(*reader_, record)) return Ok{};
   const Input& input = inputs_.at(reader_->place(record.place));
-  const Event event = event_of(query_, *reader_, record);
+  const Event event = changes_.booked(input.index, event_of(query_, *reader_, record));
   if (!changes_.counts(input.index, event))
     return changes_.is_being_withdrawn(input.index, event) ? correction_->take_withdrawn(event, input.origin, now_)
                                                            : Ok{};
@@ -173,7 +173,8 @@ Status Corrector::take_row(const Event& event) {
   const auto partition = static_cast<std::size_t>(event.partition);
   if (partition >= of_topic.size() || of_topic[partition] == nullptr) return Ok{};
   const Input& input = *of_topic[partition];
-  return changes_.counts(input.index, event) ? take_event(input, event, std::nullopt) : Ok{};
+  if (!changes_.counts(input.index, event)) return Ok{};
+  return take_event(input, changes_.booked(input.index, event), std::nullopt);
 }
 
 Status Corrector::step_lake() {

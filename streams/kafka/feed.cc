@@ -112,7 +112,7 @@ Status Feed::take_records(const std::function<Status()>& between) {
     while (inputs_.size() <= record.place)
       inputs_.push_back(index_of(reader_.place(static_cast<std::uint32_t>(inputs_.size()))));
     const std::size_t input = inputs_[record.place];
-    Event event = event_of(task_.query, reader_, record);
+    Event event = changes_.booked(input, event_of(task_.query, reader_, record));
     if (!changes_.counts(input, event) || (restored_ && restored_->repeats(reader_, record))) continue;
     if (!task_.query.windows && (event.has_headers || lineage_->has_backlog(input)))
       note_what_is_passed_on(input, record, event);

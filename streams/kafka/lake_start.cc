@@ -166,7 +166,7 @@ Result<std::unique_ptr<LakePass>> LakeStart::restore(Engine& engine, PastChanges
         task_.inputs, [&](const Place& place) { return place.partition == event.partition && place.topic == topic; });
     if (found == task_.inputs.end()) return Ok{};
     const auto input = static_cast<std::size_t>(found - task_.inputs.begin());
-    return changes.counts(input, event) ? engine.restore(input, event, now) : Ok{};
+    return changes.counts(input, event) ? engine.restore(input, changes.booked(input, event), now) : Ok{};
   };
   tables_->start({first_open_, now + day_ms});
   for (Result<bool> more = true; !more || *more; more = tables_->step(take)) {

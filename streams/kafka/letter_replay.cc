@@ -140,7 +140,8 @@ Status LetterReplay::take(std::size_t input, const Event& event) {
 Result<bool> LetterReplay::begin() {
   const std::vector<Place>& inputs = parts_.task.inputs;
   const auto take_record = [&](const Place& place, const Event& event) {
-    return take(static_cast<std::size_t>(std::ranges::find(inputs, place) - inputs.begin()), event);
+    const auto input = static_cast<std::size_t>(std::ranges::find(inputs, place) - inputs.begin());
+    return take(input, parts_.changes.booked(input, event));
   };
   const auto missing = fetch_places(parts_.task, places_to_fetch(), take_record, parts_.stop);
   TRY(missing);

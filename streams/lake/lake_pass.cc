@@ -190,7 +190,7 @@ void LakePass::start(Range windows) {
   const Millis last = query_.windows.pane_of(windows.to - 1);
   Millis end = query_.windows.end_of(last) + query_.after;
   if (query_.session) end = std::max(end, query_.session.cut.next(end));
-  if (query_.silence > 0) ++end;  // An imported reading at its end closes the last window.
+  if (query_.silence > 0) ++end;  // A reading at its end closes the last window.
   for (const auto& [topic, history] : tables_)
     reading_->add(std::make_shared<const PieceReader>(query_, topic, history,
                                                       Range{needed_from(query_, topic, windows.from), end}));

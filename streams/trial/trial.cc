@@ -43,10 +43,7 @@ Status Trial::take(const LineRecord& record) {
     Event event{i, record.partition, record.offset, record.timestamp, record.timestamp, record.key, record.value};
     event.use_time_headers(record.imported ? TimeSource::event : query_.time_source,
                            {record.clock, record.device_time, record.taken}, record.uncertain);
-    if (record.imported) {
-      event.book_reading(query_);
-      return take(event);
-    }
+    if (record.imported) return take(event);
     event.use_result_headers(record.task, record.row);
     if (!event.revision) event.use_source_header(query_, record.source);
     event.use_time_field(query_);
@@ -65,7 +62,11 @@ Status Trial::take_table_row(std::size_t table, const LineRecord& record) {
   return Ok{};
 }
 
-Status Trial::take(const Event& event) { return recording_ ? recording_->add(event) : evaluate(event); }
+Status Trial::take(const Event& event) {
+  Event booked = event;
+  booked.book_reading(query_);
+  return recording_ ? recording_->add(booked) : evaluate(booked);
+}
 
 Status Trial::evaluate(const Event& event) {
   seconds_ += event.time >= seconds_of_2001 && event.time < 4 * seconds_of_2001;

@@ -51,11 +51,16 @@ def hours(events, topic):
     return range(floor(times[0], HOUR), times[-1] + 1, HOUR)
 
 
+def booked(time):
+    """A reading at a whole minute closes the time before it."""
+    return time - 1 if time % 60_000 == 0 else time
+
+
 def energy(events, group):
     used = defaultdict(float)
     for key, readings in series(events, 'meters').items():
         for before, now in itertools.pairwise([readings[0], *readings]):
-            day, step = local_day(now.time), now.value['kwh'] - before.value['kwh']
+            day, step = local_day(booked(now.time)), now.value['kwh'] - before.value['kwh']
             used[group(key), day] += now.value['kwh'] if step < 0 else step
     return [(key, start, {'window_end_ms': end, 'used_kwh': kwh}) for (key, (start, end)), kwh in used.items()]
 

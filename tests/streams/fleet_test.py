@@ -78,7 +78,7 @@ def energy(events, topic, window_of, key_of=str):
     used = Counter()
     for event in events:
         if event.topic == topic and None not in event.value.values():
-            used[key_of(event.key), window_of(event.time)] += event.value['used']
+            used[key_of(event.key), window_of(answers.booked(event.time))] += event.value['used']
     return [(key, start, {'used_kwh': kwh}) for (key, start), kwh in used.items()]
 
 

@@ -66,6 +66,34 @@ class Replacements(live.TestCase):
         self.record(REPLACED | {'replaced_ms': old + DAY})
         eventually(both_days, [50, 7], 60)
 
+    def test_a_reading_at_midnight_closes_its_day_unless_version_0_9_has_counted_it(self) -> None:
+        def send(day: int, wh: int) -> None:
+            self.stage.send('t', {'energy_wh': wh}, FIRST + day * DAY, key='ams/3')
+            self.stage.flush()
+
+        def counted() -> dict[int, int]:
+            return {(at - FIRST) // DAY: n for (key, at), n in days.sums().items() if key == 'ams/3' and n}
+
+        for day, wh in enumerate((100, 110, 130)):
+            send(day, wh)
+        self.stage.query('days', USE, FIELDS, 'window = "1d"', 'zone = "UTC"')
+        service = self.stage.start()
+        days = Marked(self.stage, 'days')
+        eventually(counted, {0: 10, 1: 20}, 60)
+
+        flags = '--window', '1d', '--zone', 'UTC', '--json', '--brokers', self.stage.brokers
+        events = self.call('edgelog', 'consume', 't', *flags[-3:]).stdout
+        tried = self.call('edgelog-streams', 'try', self.stage.dir / 'days.toml', stdin=events)
+        for answer in (tried, self.call('edgelog', 'query', USE, *flags)):
+            rows = [row for row in map(json.loads, answer.stdout.splitlines()) if row['key'] == 'ams/3' and row['n']]
+            self.assertEqual({(row['window_start_ms'] - FIRST) // DAY: row['n'] for row in rows}, {0: 10, 1: 20})
+
+        service.stop()
+        self.stage.drop_from_checkpoints('days', 't', 'rules')
+        send(3, 170)
+        self.stage.start()
+        eventually(lambda: counted().get(2), 20 + 40, 60)
+
     def test_closed_and_open_windows_follow_a_replacement_and_its_removal_without_alarms(self) -> None:
         self.stage.query('days', USE, FIELDS, 'window = "1d"', 'alarm = "Used"', 'start = "earliest"')
         self.stage.query('total', USE, FIELDS, 'window = "1200mo"', 'early = "100ms"')
