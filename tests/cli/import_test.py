@@ -143,7 +143,7 @@ class NoNews(harness.TestCase):
 
     def table(self, sink):
         with contextlib.closing(sqlite3.connect(self.folder / f'{sink}.db', timeout=60)) as database:
-            if not database.execute("SELECT 1 FROM sqlite_schema WHERE name = 'entries'").fetchall():
+            if not database.execute("SELECT 1 FROM pragma_table_info('entries') WHERE name = 'n'").fetchall():
                 return {}
             return dict(database.execute('SELECT n, event_time FROM entries').fetchall())
 

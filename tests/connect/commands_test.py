@@ -19,7 +19,7 @@ class Commands(harness.TestCase):
             return connection.execute(statement).fetchall()
 
     def numbers(self):
-        has_table = self.sql("SELECT 1 FROM sqlite_schema WHERE name = 'climate'")
+        has_table = self.sql("SELECT 1 FROM pragma_table_info('climate') WHERE name = 'n'")
         return [n for (n,) in self.sql('SELECT n FROM climate ORDER BY n')] if has_table else []
 
     def test_a_seek_of_a_database_sink_is_refused_and_the_statement_that_it_names_works(self):

@@ -151,7 +151,7 @@ class Fleet:
             return connection.execute(statement).fetchall()
 
     def sunk(self):
-        if not self.sql('sink', "SELECT 1 FROM sqlite_master WHERE name = 'doors'"):
+        if not self.sql('sink', "SELECT 1 FROM pragma_table_info('doors') WHERE name = 'v'"):
             return []
         return self.sql('sink', 'SELECT key, v FROM doors ORDER BY rowid')
 

@@ -63,7 +63,10 @@ class Limits(harness.TestCase):
         """The service must still answer when the test ends, and must never have grown large."""
 
         def check():
-            self.assertEqual(get(url)[0], 200, process.tail())
+            if not self.is_plain:  # There a request can take so long that the broker calls itself blocked for a moment.
+                harness.until(lambda: get(url)[0] == 200, lambda: f'{url} is ready again: {get(url)[1]}')
+            status, reasons = get(url)
+            self.assertEqual(status, 200, reasons + process.tail())
             peak = int(re.search(r'VmHWM:\s+(\d+)', Path(f'/proc/{process.pid}/status').read_text())[1]) << 10
             self.assertTrue(peak < SERVICE_PEAK_BYTES or not self.is_plain, f'{url} took {peak // MIB} MiB')
 

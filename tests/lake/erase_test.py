@@ -136,7 +136,7 @@ class Erase(UnionTest):
         with closing(sqlite3.connect(self.folder / 'db', timeout=60)) as database:
 
             def badges():
-                exists = database.execute("SELECT 1 FROM sqlite_master WHERE name = 'badges'").fetchall()
+                exists = database.execute("SELECT 1 FROM pragma_table_info('badges') WHERE name = 'badge'").fetchall()
                 return database.execute('SELECT badge FROM badges ORDER BY 1').fetchall() if exists else []
 
             until(lambda: badges() == [(7,), (8,)] and lake.positions('out-badges'), lake.process.tail)

@@ -17,6 +17,10 @@
 #include "tests/support/bare_mqtt.h"
 #include "tests/support/mosquitto.h"
 
+// Before 1.3.17, Paho's C library forgets to free a proxy's address when a client connects again. It has no symbols by
+// which to name that alone. A client that we fail to destroy is still reported, by its C++ part.
+extern "C" const char* __lsan_default_suppressions() { return "leak:libpaho-mqtt3as.so"; }  // NOLINT
+
 namespace edgelog::io {
 namespace {
 
