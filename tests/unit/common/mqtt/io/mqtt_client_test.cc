@@ -20,6 +20,8 @@
 // Before 1.3.17, Paho's C library forgets to free a proxy's address when a client connects again. It has no symbols by
 // which to name that alone. A client that we fail to destroy is still reported, by its C++ part.
 extern "C" const char* __lsan_default_suppressions() { return "leak:libpaho-mqtt3as.so"; }  // NOLINT
+// Its count of such leaks would pass for a report.
+extern "C" const char* __lsan_default_options() { return "print_suppressions=0"; }  // NOLINT
 
 namespace edgelog::io {
 namespace {
