@@ -148,6 +148,10 @@ void Cluster::outdated(NodeId by, bool both) {
   std::vector<PartitionId> all;
   for (const auto& [id, replica] : state_->replicas.all()) all.push_back(id);
   for (const PartitionId& id : all) state_->replicas.observe(ports_.timer.now(), id);
+  // After a start, a partition has no replica until the metadata is known to be committed.
+  for (Partition* const partition : state_->store.all())
+    if (state_->replicas.find(partition->id()) == nullptr)
+      partition->note_vote(std::max(partition->term(), LeaderEpoch{0}), observer);
   state_->store.when_durable([this] { self_.observes = true; });
   state_->events.turn_soon();
 }

@@ -170,6 +170,42 @@ TEST_F(Mistakes, AReplacedBrokerRecognisesAnOldCopyOfAnother) {
   expect_whole({first, second, third}, 7);
 }
 
+TEST_F(Mistakes, AnOldCopyThatIsToldSoBeforeItKnowsItsTopicsElectsNoBrokerThatLags) {
+  wire::CreateTopicsRequest request;
+  request.topics.push_back({topic, 1, brokers, {}, {}});
+  cluster.call<wire::CreateTopicsResponse>(cluster.at(0), request, 7);
+  cluster.pass(milliseconds(100));
+  locate();
+  write(3);
+  second->kill(true);  // Its disk does not say yet that the topic is committed.
+  second->back_up();
+  second->start();
+  cluster.pass(seconds(10));
+  third->kill(false);
+  cluster.pass(seconds(5));
+  write(4);
+  for (Node* const node : {first, second}) node->kill(false);
+  ASSERT_TRUE(second->return_disk());
+  for (Node* const node : {first, second}) node->start();
+  cluster.pass(seconds(10));
+  ASSERT_LT(second->cluster().leader(id).epoch.value(), 0) << "it has opened the partition already";
+  third->start();
+  const PartitionId metadata{edgelog::broker::metadata_topic_id, PartitionIndex{0}};
+  const auto knows_topics = [&](Node* node) {
+    const auto* const stored = node->shard().store().find(metadata);
+    return stored->committed() == stored->end() && stored->epochs().back().epoch == stored->term() &&
+           node->cluster().leader(metadata).node.value() >= 0;
+  };
+  cluster.pass(seconds(20), [&] {
+    if (first->running() && third->running() && knows_topics(second) && knows_topics(third)) first->kill(true);
+  });
+  ASSERT_FALSE(first->running());
+  EXPECT_THROW(leader(), std::runtime_error) << "neither has the last four records";
+  first->start();
+  cluster.pass(seconds(15));
+  expect_whole({first, second, third}, 7);
+}
+
 TEST_F(Mistakes, ConsentEndsAlthoughAPartitionCannotBeRecovered) {
   create("-1", 1);
   write(3);
