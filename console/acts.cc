@@ -41,12 +41,11 @@ Result<const Notice*> open_alarm_of(Visit& visit, const Object& form) {
 Result<DeviceRow> device_of(Visit& visit, const Object& form) {
   const DeviceQuery query{{}, "", 1, form.text("key", act_key_bytes_max), visit.view(), &visit.snapshot.alarms};
   if (query.key.empty()) return Error{Code::invalid, "key: expected SITE/DEVICE."};
-  auto page = visit.console.devices.page(visit.snapshot.sites, query, 0);
-  TRY(page);
-  if (!page->problem.empty()) return Error{Code::io, page->problem};
-  if (page->rows.empty()) return Error{Code::not_found, fmt::format("\"{}\" is not among the devices.", query.key)};
-  visit.entry.site = page->rows[0].site;
-  return std::move(page->rows[0]);
+  auto page = TAKE(visit.console.devices.page(visit.snapshot.sites, query, 0));
+  if (!page.problem.empty()) return Error{Code::io, page.problem};
+  if (page.rows.empty()) return Error{Code::not_found, fmt::format("\"{}\" is not among the devices.", query.key)};
+  visit.entry.site = page.rows[0].site;
+  return std::move(page.rows[0]);
 }
 
 // Whoever sees only some of a site's agents must not silence the others.
@@ -58,20 +57,19 @@ Status check_whole_site(const Visit& visit, const std::string& site) {
 }
 
 Status aim_at_device_alarm(Visit& visit, const Object& form, Mute& mute) {
-  const auto row = device_of(visit, form);
-  TRY(row);
-  mute.site = row->site;
+  const auto row = TAKE(device_of(visit, form));
+  mute.site = row.site;
   mute.alarm = form.text("alarm", 1024);
   const auto is_it = [&](const DetectorRow& one) { return one.detector.title == mute.alarm; };
-  const bool known = std::ranges::any_of(row->detectors, is_it) || mute.alarm == forced_title ||
+  const bool known = std::ranges::any_of(row.detectors, is_it) || mute.alarm == forced_title ||
                      mute.alarm == held_open_title ||
-                     std::ranges::count(row->alarms, mute.alarm, &DeviceAlarm::title) > 0;
+                     std::ranges::count(row.alarms, mute.alarm, &DeviceAlarm::title) > 0;
   if (!known || mute.alarm.empty())
     return Error{Code::invalid, "alarm: expected the title of one of this device's alarms."};
   std::set<std::int64_t> others;
-  for (const std::string& key : row->keys) others.insert({alarm_key_hash(key), alarm_key_hash(detector_key(key))});
-  mute.keys = {alarm_key_hash(row->key())};
-  std::ranges::remove_copy(others, std::back_inserter(mute.keys), alarm_key_hash(row->key()));
+  for (const std::string& key : row.keys) others.insert({alarm_key_hash(key), alarm_key_hash(detector_key(key))});
+  mute.keys = {alarm_key_hash(row.key())};
+  std::ranges::remove_copy(others, std::back_inserter(mute.keys), alarm_key_hash(row.key()));
   return Ok{};
 }
 
@@ -83,11 +81,10 @@ Status aim_mute(Visit& visit, const Object& form, Mute& mute) {
     mute.alarms = true;
     return Ok{};
   }
-  const auto alarm = open_alarm_of(visit, form);
-  TRY(alarm);
-  mute.site = (*alarm)->site;
-  mute.alarm = (*alarm)->subject;
-  mute.keys = {(*alarm)->alarm.source_hash()};
+  const auto alarm = TAKE(open_alarm_of(visit, form));
+  mute.site = alarm->site;
+  mute.alarm = alarm->subject;
+  mute.keys = {alarm->alarm.source_hash()};
   return Ok{};
 }
 
@@ -163,16 +160,14 @@ void remove_mutes_of(const Visit& visit, const DeviceRow& row, const DeviceRule&
 }  // namespace
 
 Result<Act> plan_acknowledgement(Visit& visit, const Object& form) {
-  const auto note = line_of(form, "note", note_characters_max);
-  TRY(note);
-  const auto found = open_alarm_of(visit, form);
-  TRY(found);
-  const Notice& alarm = **found;
+  const auto note = TAKE(line_of(form, "note", note_characters_max));
+  const auto found = TAKE(open_alarm_of(visit, form));
+  const Notice& alarm = *found;
   const bool takes = form.is_true("take");
   if (alarm.is_still_on() && !takes)
     return Error{Code::locked, "This alarm is still on. It ends when its device or query says that it is over."};
   const bool watched = !visit.snapshot.watch.misses_alarms(visit.snapshot.at_ms);
-  const Acknowledgement acknowledgement{visit.visitor.name, *note, true, takes};
+  const Acknowledgement acknowledgement{visit.visitor.name, note, true, takes};
   const char* const done = takes && alarm.alarm.ends_itself ? "The others will see that you are on it."
                                                             : "Acknowledged. The alarm ends in a moment.";
   return Act{alerts_topic, acknowledgement_key(alarm.cause, acknowledgement), encode(acknowledgement),
@@ -184,10 +179,9 @@ Result<Act> plan_mute(Visit& visit, const Object& form) {
   constexpr std::int64_t minute_ms = 60'000, day_ms = 86'400'000, site_mutes_max = 100;
   const std::int64_t for_ms = form.count("for_ms");
   if (for_ms < minute_ms || for_ms > day_ms) return Error{Code::invalid, "for_ms: expected a minute to a day."};
-  const auto why = line_of(form, "why", note_characters_max);
-  TRY(why);
-  if (why->empty()) return Error{Code::invalid, "why: expected a reason, which the operators see."};
-  Mute mute{"", *why, visit.visitor.name, io::wall_now().value() + for_ms};
+  const auto why = TAKE(line_of(form, "why", note_characters_max));
+  if (why.empty()) return Error{Code::invalid, "why: expected a reason, which the operators see."};
+  Mute mute{"", why, visit.visitor.name, io::wall_now().value() + for_ms};
   mute.caretaker = true;
   TRY(aim_mute(visit, form, mute));
   TRY(check_whole_site(visit, mute.site));
@@ -211,31 +205,27 @@ Result<Act> plan_unmute(Visit& visit, const Object& form) {
 
 // The trail holds no device's name, since it may be a person's.
 Result<Act> plan_name(Visit& visit, const Object& form) {
-  const auto name = line_of(form, "name", name_characters_max), room = line_of(form, "room", name_characters_max);
-  TRY(name);
+  const auto name = TAKE(line_of(form, "name", name_characters_max), room = line_of(form, "room", name_characters_max));
   TRY(room);
-  const auto row = device_of(visit, form);
-  TRY(row);
-  const std::string key = std::string(name_prefix) + row->key();
-  if (name->empty() && room->empty())
+  const auto row = TAKE(device_of(visit, form));
+  const std::string key = std::string(name_prefix) + row.key();
+  if (name.empty() && room->empty())
     return Act{devices_topic, key, std::nullopt, "removed a name and room", "Removed the name and the room."};
-  return Act{devices_topic, key, name_row(row->site, {*name, *room}, visit.visitor.name), "set a name and room",
+  return Act{devices_topic, key, name_row(row.site, {name, *room}, visit.visitor.name), "set a name and room",
              "Saved."};
 }
 
 Result<Act> plan_limit(Visit& visit, const Object& form) {
-  auto wanted = rule_of_form(form);
-  TRY(wanted);
-  auto row = device_of(visit, form);
-  TRY(row);
-  DeviceRule& rule = *wanted;
-  rule.devices = row->key();
+  auto wanted = TAKE(rule_of_form(form));
+  auto row = TAKE(device_of(visit, form));
+  DeviceRule& rule = wanted;
+  rule.devices = row.key();
   rule.by = visit.visitor.name;
-  rule.site = row->site;
+  rule.site = row.site;
   const Scope* scope = visit.visitor.scope();
   rule.topics =
       scope ? std::vector<std::string>(scope->topics.begin(), scope->topics.end()) : std::vector<std::string>{"*"};
-  TRY(check_measures(visit, *row, rule));
+  TRY(check_measures(visit, row, rule));
   TRY(check(rule));
   TRY(check_zone(visit, rule));
   Result<RuleChanges> changes = RuleChanges{};
@@ -247,21 +237,18 @@ Result<Act> plan_limit(Visit& visit, const Object& form) {
           "Saved. The limit applies from the device's next value."};
   const std::string replaces = form.text("replaces", act_key_bytes_max);
   if (replaces.empty() || replaces == saved.key) return act;
-  const auto old = limit_with_id(visit, *row, replaces);
-  TRY(old);
-  act.detail += " instead of " + old->condition();
+  const auto old = TAKE(limit_with_id(visit, row, replaces));
+  act.detail += " instead of " + old.condition();
   act.then_removed.emplace_back(devices_topic, replaces);
-  remove_mutes_of(visit, *row, *old, {&rule, 1}, act);
+  remove_mutes_of(visit, row, old, {&rule, 1}, act);
   return act;
 }
 
 Result<Act> plan_unlimit(Visit& visit, const Object& form) {
-  const auto row = device_of(visit, form);
-  TRY(row);
-  const auto rule = limit_with_id(visit, *row, form.text("id", act_key_bytes_max));
-  TRY(rule);
-  Act act{devices_topic, rule_key(*rule), std::nullopt, "removed the limit " + rule->condition(), "Removed the limit."};
-  remove_mutes_of(visit, *row, *rule, {}, act);
+  const auto row = TAKE(device_of(visit, form));
+  const auto rule = TAKE(limit_with_id(visit, row, form.text("id", act_key_bytes_max)));
+  Act act{devices_topic, rule_key(rule), std::nullopt, "removed the limit " + rule.condition(), "Removed the limit."};
+  remove_mutes_of(visit, row, rule, {}, act);
   return act;
 }
 

@@ -47,13 +47,12 @@ Status write_notices(Document& out, Visit& visit, const Notices& notices) {
       return found;
     };
   }
-  const auto listing =
-      given("untaken_dangers").empty() ? list(notices, query) : list(untaken_dangers(visit.snapshot, notices), query);
-  TRY(listing);
+  const auto listing = TAKE(given("untaken_dangers").empty() ? list(notices, query)
+                                                             : list(untaken_dangers(visit.snapshot, notices), query));
   std::int64_t begin = 0, limit = 100;
   TRY(read_parameter(request, "cursor", begin, INT32_MAX));
   TRY(read_parameter(request, "limit", limit, 500));
-  std::vector<Notice> page = copies_of(listing->rows, begin, limit);
+  std::vector<Notice> page = copies_of(listing.rows, begin, limit);
   const bool needs_events = asks_for_events(request) && std::ranges::any_of(page, &Notice::is_alarm);
   const Status fetched = needs_events ? visit.fetch_events(page) : Ok{};
   if (is_busy(fetched)) return fetched.error();
@@ -64,10 +63,10 @@ Status write_notices(Document& out, Visit& visit, const Notices& notices) {
   if (asks_for_events(request)) put_muted_devices(out, visit, query.site, devices);
   out.put("values_error", fetched ? "" : fetched.error().what);
   out.put_object("counts", [&] {
-    for (const auto& [filter, count] : listing->counts) out.put(filter, count);
+    for (const auto& [filter, count] : listing.counts) out.put(filter, count);
   });
-  out.put("matching", std::ssize(listing->rows));
-  out.put("next", begin + limit < std::ssize(listing->rows) ? begin + limit : unknown);
+  out.put("matching", std::ssize(listing.rows));
+  out.put("next", begin + limit < std::ssize(listing.rows) ? begin + limit : unknown);
   out.put_rows(request.rest, page, [&](const Notice& notice) {
     describe(out, notice);
     put_mutes(out, mutes_of(visit.snapshot, notice));

@@ -24,9 +24,8 @@ struct ListedCommand {
 using ListedCommands = std::map<std::tuple<std::int64_t, std::string, std::int64_t>, ListedCommand, std::greater<>>;
 
 Result<Latest> latest_of(Cluster& cluster, const std::string& topic, const std::string& key, Instant deadline) {
-  const auto ranges = ranges_since(cluster, topic, io::wall_now().value() - listed_commands_ms);
-  if (!ranges) return ranges.error();
-  Scan scan(cluster, {topic, {key, true}, true, 16 << 10}, *ranges);
+  const auto ranges = TAKE(ranges_since(cluster, topic, io::wall_now().value() - listed_commands_ms));
+  Scan scan(cluster, {topic, {key, true}, true, 16 << 10}, ranges);
   Latest latest;
   while (!scan.finished() && latest.records.size() < listed_commands_max && !latest.timed_out) {
     if (auto record = scan.take())
@@ -57,12 +56,11 @@ void add_unanswered(ListedCommands& listed, const std::string& topic, const Even
 Result<bool> list_commands(Cluster& cluster, const Snapshot& snapshot, const std::string& key, ListedCommands& listed) {
   const Instant deadline = io::boottime_now() + seconds(2);
   if (!cluster.topic(uplink::outcomes_topic)) return false;
-  const auto outcomes = latest_of(cluster, std::string(uplink::outcomes_topic), key, deadline);
-  if (!outcomes) return outcomes.error();
-  for (const Event& record : outcomes->records) add_outcome(listed, record);
-  if (outcomes->timed_out) return true;
+  const auto outcomes = TAKE(latest_of(cluster, std::string(uplink::outcomes_topic), key, deadline));
+  for (const Event& record : outcomes.records) add_outcome(listed, record);
+  if (outcomes.timed_out) return true;
   const std::int64_t known_from_ms =
-      outcomes->records.size() < listed_commands_max ? INT64_MIN : outcomes->records.back().time_ms;
+      outcomes.records.size() < listed_commands_max ? INT64_MIN : outcomes.records.back().time_ms;
   bool incomplete = false;
   for (const std::string& topic : snapshot.command_topics) {
     const auto commands = latest_of(cluster, topic, key, deadline);
@@ -82,9 +80,8 @@ Status write_commands(Document& out, Visit& visit) {
   bool incomplete = false;
   visit.note_site(key);
   TRY(visit.with_commands_of(key, [&](Cluster& cluster) -> Status {
-    const auto timed_out = list_commands(cluster, visit.snapshot, key, listed);
-    if (!timed_out) return timed_out.error();
-    incomplete = *timed_out;
+    const auto timed_out = TAKE(list_commands(cluster, visit.snapshot, key, listed));
+    incomplete = timed_out;
     return Ok{};
   }));
   // The outcomes of all topics are in one, and a viewer sees only those of the topics in its scope.

@@ -75,9 +75,8 @@ void add_settings(config::Settings& s, ConsoleConfig& c) {
 
 Status read_token(const std::string& file, std::string& token) {
   if (file.empty()) return Ok{};
-  const auto secret = config::read_secret(file);
-  if (!secret) return secret.error();
-  token = *secret;
+  const auto secret = TAKE(config::read_secret(file));
+  token = secret;
   if (token.size() >= 16 && std::ranges::all_of(token, [](char c) { return c > ' ' && c <= '~' && c != '%'; }))
     return Ok{};
   return Error{
@@ -121,14 +120,12 @@ Status resolve_access(ConsoleConfig& c) {
 
 Status resolve_addresses(ConsoleConfig& c) {
   c.cluster.brokers = joined(c.brokers);
-  const auto cluster = cluster_options(c.cluster);
-  if (!cluster) return cluster.error();
-  const auto workers = parse_addresses("workers", joined(c.workers));
-  if (!workers) return workers.error();
-  if (c.access.logins && !cluster->security.login)
+  const auto cluster = TAKE(cluster_options(c.cluster));
+  const auto workers = TAKE(parse_addresses("workers", joined(c.workers)));
+  if (c.access.logins && !cluster.security.login)
     return Error{Code::invalid, "logins: passwords are checked by the brokers, so kafka_config needs a SASL login"};
-  c.watch.cluster = *cluster;
-  c.watch.workers = *workers;
+  c.watch.cluster = cluster;
+  c.watch.workers = workers;
   return Ok{};
 }
 

@@ -79,10 +79,9 @@ std::string scope_mark_of(const View& view) {
 }  // namespace
 
 Status Cursors::begin(std::vector<Range>& ranges) {
-  auto end = visit_.known_bounds ? visit_.known_bounds->end : end_of_topic(cluster_, visit_.name);
-  if (!end) return end.error();
-  if (end->offsets.size() < ranges.size()) return Error{Code::timeout, "the topic has just been replaced"};
-  end_ = std::move(*end);
+  auto end = TAKE(visit_.known_bounds ? visit_.known_bounds->end : end_of_topic(cluster_, visit_.name));
+  if (end.offsets.size() < ranges.size()) return Error{Code::timeout, "the topic has just been replaced"};
+  end_ = std::move(end);
   topic_mark_ = load_big<std::uint32_t>(end_.id.data());
   for (std::size_t i = 0; i < ranges.size(); ++i) ranges[i].to = std::min(ranges[i].to, end_.offsets[i].offset);
   selected_ = ranges;
@@ -128,9 +127,8 @@ Result<std::int64_t> Cursors::surviving_offset(std::size_t partition, EpochOffse
   if (given.epoch.value() < 0 || given.offset == 0) return std::min(given.offset, end.offset);
   refill::LogFacts log{.end = end.offset};
   if (given.epoch != end.epoch) {
-    const auto epoch_end = end_of_epoch(cluster_, visit_.name, selected_[partition].partition, given.epoch);
-    if (!epoch_end) return epoch_end.error();
-    log = {.end = selected_[partition].to, .fork = std::max<std::int64_t>(*epoch_end, 0)};
+    const auto epoch_end = TAKE(end_of_epoch(cluster_, visit_.name, selected_[partition].partition, given.epoch));
+    log = {.end = selected_[partition].to, .fork = std::max<std::int64_t>(epoch_end, 0)};
   }
   const auto start = refill::resume({given.offset}, log);
   if (start.kind != refill::Resumption::waits) return start.next;
@@ -148,33 +146,28 @@ Bookmark::Age Cursors::age_of(const std::vector<EpochOffset>& places) const {
 
 Status Cursors::apply(std::string_view parameter, std::vector<Range>& ranges, RangeSide side) {
   ASSERT(ranges.size() == selected_.size());  // begin() has seen them
-  const auto cursor = opened(parameter);
-  if (!cursor) return cursor.error();
-  const auto parts = parse_cursor(*cursor);
-  if (!parts) return parts.error();
-  const bool replaced = parts->is_of_other_topic(topic_mark_);
+  const auto cursor = TAKE(opened(parameter));
+  const auto parts = TAKE(parse_cursor(cursor));
+  const bool replaced = parts.is_of_other_topic(topic_mark_);
   went_back_ = went_back_ || replaced;
-  scope_changed_ = scope_changed_ || (!parts->scope.empty() && parts->scope != scope_mark_);
-  for (std::size_t i = 0; i < std::min(ranges.size(), parts->offsets.size()); ++i) {
-    const auto offset = surviving_offset(i, replaced ? EpochOffset{.offset = 0} : parts->place(i));
-    if (!offset) return offset.error();
-    went_back_ = went_back_ || *offset < parts->offsets[i];
-    if (side == &Range::from) resumed_at_[i] = std::max(resumed_at_[i], *offset);
-    ranges[i].*side = std::min(std::max(*offset, ranges[i].from), ranges[i].to);
+  scope_changed_ = scope_changed_ || (!parts.scope.empty() && parts.scope != scope_mark_);
+  for (std::size_t i = 0; i < std::min(ranges.size(), parts.offsets.size()); ++i) {
+    const auto offset = TAKE(surviving_offset(i, replaced ? EpochOffset{.offset = 0} : parts.place(i)));
+    went_back_ = went_back_ || offset < parts.offsets[i];
+    if (side == &Range::from) resumed_at_[i] = std::max(resumed_at_[i], offset);
+    ranges[i].*side = std::min(std::max(offset, ranges[i].from), ranges[i].to);
   }
-  if (!cursor->empty() && !replaced) applied_.push_back({side, age_of(parts->places()), parts->places(), parts->lost});
+  if (!cursor.empty() && !replaced) applied_.push_back({side, age_of(parts.places()), parts.places(), parts.lost});
   return Ok{};
 }
 
 Result<std::string_view> Cursors::overtaken_by() const {
   if (went_back_ || look_back_.has_gone_back()) return std::string_view("restore");
   if (resumed_at_.empty()) return std::string_view();
-  const auto starts = offsets_at(cluster_, visit_.name, at_start);
-  if (!starts) return starts.error();
+  const auto starts = TAKE(offsets_at(cluster_, visit_.name, at_start));
   // What lay before the request's period is not missed.
   for (const auto& [i, offset] : resumed_at_)
-    if (i < starts->size() && offset < (*starts)[i] && selected_[i].from <= (*starts)[i])
-      return std::string_view("retention");
+    if (i < starts.size() && offset < starts[i] && selected_[i].from <= starts[i]) return std::string_view("retention");
   return std::string_view();
 }
 

@@ -98,28 +98,27 @@ Status write_devices(Document& out, Visit& visit) {
   std::int64_t begin = 0, limit = 100;
   TRY(read_parameter(request, "cursor", begin, Registry::devices_max));
   TRY(read_parameter(request, "limit", limit, 500));
-  auto page = page_of_devices(visit, begin, begin + limit);
-  if (!page) return page.error();
-  const Status fetched = request.parameter("values").empty() ? Ok{} : fetch_values(visit, page->rows, seconds(2));
+  auto page = TAKE(page_of_devices(visit, begin, begin + limit));
+  const Status fetched = request.parameter("values").empty() ? Ok{} : fetch_values(visit, page.rows, seconds(2));
   if (is_busy(fetched)) return fetched.error();
   out.put("watched", snapshot.watch.written_ms >= 0);
-  out.put("trouble", list_problem(*page, snapshot));
+  out.put("trouble", list_problem(page, snapshot));
   out.put("values_error", fetched ? "" : fetched.error().what);
   out.put_object("counts", [&] {
-    for (const auto& [filter, count] : page->counts) out.put(filter, count);
+    for (const auto& [filter, count] : page.counts) out.put(filter, count);
   });
-  out.put("matching", page->matching);
-  out.put("next", begin + limit < page->matching ? begin + limit : unknown);
-  out.put_rows("devices", page->rows, [&](const DeviceRow& row) {
+  out.put("matching", page.matching);
+  out.put("next", begin + limit < page.matching ? begin + limit : unknown);
+  out.put_rows("devices", page.rows, [&](const DeviceRow& row) {
     describe(out, row);
     put_mutes(out, mutes_of(snapshot, row));
   });
-  for (const DeviceRow& row : page->rows) visit.named_sites.insert(row.site);
-  if (!request.parameter("key").empty() && !page->rows.empty()) put_device_settings(out, visit, page->rows[0]);
+  for (const DeviceRow& row : page.rows) visit.named_sites.insert(row.site);
+  if (!request.parameter("key").empty() && !page.rows.empty()) put_device_settings(out, visit, page.rows[0]);
   // A pattern may name any site, so viewers see none.
   constexpr std::size_t idle_rules_max = 100;
-  page->idle_rules.resize(visit.is_viewer() ? 0 : std::min(page->idle_rules.size(), idle_rules_max));
-  out.put_rows("idle_rules", page->idle_rules, [&](const DeviceRule& rule) {
+  page.idle_rules.resize(visit.is_viewer() ? 0 : std::min(page.idle_rules.size(), idle_rules_max));
+  out.put_rows("idle_rules", page.idle_rules, [&](const DeviceRule& rule) {
     out.put("devices", rule.devices);
     out.put("condition", rule.condition());
   });
@@ -128,23 +127,21 @@ Status write_devices(Document& out, Visit& visit) {
 
 Status write_device_sheet(Document& out, Visit& visit) {
   constexpr std::int64_t rows_max = Registry::site_devices_max;
-  auto page = page_of_devices(visit, 0, rows_max);
-  if (!page) return page.error();
-  if (const std::string problem = list_problem(*page, visit.snapshot); !problem.empty())
-    return Error{Code::io, problem};
-  if (page->matching > rows_max)
+  auto page = TAKE(page_of_devices(visit, 0, rows_max));
+  if (const std::string problem = list_problem(page, visit.snapshot); !problem.empty()) return Error{Code::io, problem};
+  if (page.matching > rows_max)
     return Error{Code::invalid, fmt::format("A download holds at most {} devices. Narrow the list, or run: edgelog "
                                             "device list --csv",
                                             count_text(rows_max))};
   if (visit.request.parameter("show") == detectors_filter) {
     DetectorSheet detectors(time_writer(visit.request), separator_of(visit.request));
-    for (const DeviceRow& row : page->rows) detectors.add(row);
+    for (const DeviceRow& row : page.rows) detectors.add(row);
     out.put("csv", detectors.take());
     return Ok{};
   }
-  TRY(fetch_values(visit, page->rows, seconds(20)));
+  TRY(fetch_values(visit, page.rows, seconds(20)));
   DeviceSheet sheet(time_writer(visit.request), separator_of(visit.request));
-  for (const DeviceRow& row : page->rows) sheet.add(row);
+  for (const DeviceRow& row : page.rows) sheet.add(row);
   std::string text;
   sheet.write([&text](std::string_view line) { text += line; });
   out.put("csv", text);

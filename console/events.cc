@@ -43,10 +43,9 @@ Status put_progress(Document& out, Visit& visit, const Cursors& cursors, const L
     out.put("scope_changed", true);
     visit.caught_up.reset();
   }
-  const auto overtaken = cursors.overtaken_by();
-  TRY(overtaken);
-  if (overtaken->empty() || (*overtaken == "retention" && look_back.makes_up_for_retention())) return Ok{};
-  out.put("overtaken", *overtaken);
+  const auto overtaken = TAKE(cursors.overtaken_by());
+  if (overtaken.empty() || (overtaken == "retention" && look_back.makes_up_for_retention())) return Ok{};
+  out.put("overtaken", overtaken);
   visit.caught_up.reset();  // The caller must hear of it.
   return Ok{};
 }
@@ -123,11 +122,10 @@ Result<std::vector<Range>> select_events(Visit& visit, Cluster& cluster, Cursors
   visit.entry.to_ms = filter.to_ms == INT64_MAX ? unknown : filter.to_ms;
   visit.entry.fields = "all";
   look_back.fall_back_on({filter.from_ms, filter.to_ms});
-  const auto since_ms = select_by_time(request, search, is_chart);
-  TRY(since_ms);
+  const auto since_ms = TAKE(select_by_time(request, search, is_chart));
   hide_unreadable_letters(search, cluster.options());
   auto ranges = visit.known_bounds ? ranges_within(*visit.known_bounds, partition)
-                                   : ranges_since(cluster, visit.name, *since_ms, partition);
+                                   : ranges_since(cluster, visit.name, since_ms, partition);
   if (!ranges) return ranges;
   for (Range& range : *ranges) range.from = std::max(range.from, offset);
   TRY(cursors.begin(*ranges));
@@ -258,26 +256,24 @@ Status write_messages(Document& out, Visit& visit, Cluster& cluster) {
   Search search{visit.name, {}, newest_first, is_follower(request) ? SIZE_MAX : std::size_t{16} << 10};
   LookBack look_back;
   Cursors cursors(visit, cluster, look_back);
-  auto ranges = select_events(visit, cluster, cursors, look_back, search);
-  if (!ranges) return ranges.error();
-  const std::vector<Range> whole = *ranges;
+  auto ranges = TAKE(select_events(visit, cluster, cursors, look_back, search));
+  const std::vector<Range> whole = ranges;
   Awaited awaited = awaited_after(visit, search, cursors.end(), whole);
-  TRY(cursors.apply("cursor", *ranges, moving));
-  TRY(look_back.open(cluster, search, *ranges, cursors.applied()));
+  TRY(cursors.apply("cursor", ranges, moving));
+  TRY(look_back.open(cluster, search, ranges, cursors.applied()));
   if (!newest_first || !request.parameter("after").empty())
     TRY(refuse_to_pass_missing(visit, cursors, look_back.missing()));
   put_missing_period(out, visit, look_back.missing());
-  RecentEvents recent(cluster.options(), search, shared_parts(visit, awaited, *ranges));
-  if (visit.known_bounds && recent.covers(*ranges)) cursors.rule_out_retention();
-  Scan scan(cluster, std::move(search), *ranges);
-  auto found = search_step(scan, limit);
-  if (!found) return found.error();
+  RecentEvents recent(cluster.options(), search, shared_parts(visit, awaited, ranges));
+  if (visit.known_bounds && recent.covers(ranges)) cursors.rule_out_retention();
+  Scan scan(cluster, std::move(search), ranges);
+  auto found = TAKE(search_step(scan, limit));
   CaughtUp end{std::move(awaited), cursors.of(whole, &Range::to)};
   out.put("end", end.cursor);
-  put_messages(out, visit, *found);
-  if (!request.parameter("names").empty()) put_device_names(out, visit, keys_of_events(*found));
-  if (found->empty() && scan.finished() && look_back.missing().empty()) visit.caught_up = std::move(end);
-  return put_progress(out, visit, cursors, look_back, total_size(*ranges), scan.remaining(), moving);
+  put_messages(out, visit, found);
+  if (!request.parameter("names").empty()) put_device_names(out, visit, keys_of_events(found));
+  if (found.empty() && scan.finished() && look_back.missing().empty()) visit.caught_up = std::move(end);
+  return put_progress(out, visit, cursors, look_back, total_size(ranges), scan.remaining(), moving);
 }
 
 // The header must not change between two steps. So each step is told the columns that are known, and returns them with
@@ -287,78 +283,74 @@ Status write_sheet(Document& out, Visit& visit, Cluster& cluster) {
   Search search{visit.name};
   LookBack look_back;
   Cursors cursors(visit, cluster, look_back);
-  auto ranges = select_events(visit, cluster, cursors, look_back, search);
-  if (!ranges) return ranges.error();
-  TRY(cursors.apply("until", *ranges, &Range::to));
-  const std::vector<Range> whole = *ranges;
-  TRY(cursors.apply("cursor", *ranges, &Range::from));
-  TRY(look_back.open(cluster, search, *ranges, cursors.applied()));
+  auto ranges = TAKE(select_events(visit, cluster, cursors, look_back, search));
+  TRY(cursors.apply("until", ranges, &Range::to));
+  const std::vector<Range> whole = ranges;
+  TRY(cursors.apply("cursor", ranges, &Range::from));
+  TRY(look_back.open(cluster, search, ranges, cursors.applied()));
   if (!accepts_partial_file(visit)) TRY(refuse_if_missing(visit, look_back.missing()));
   put_missing_period(out, visit, look_back.missing());
   out.put("end", cursors.of(whole, &Range::to));
-  Scan scan(cluster, std::move(search), *ranges);
-  const auto found = search_step(scan, INT32_MAX);
-  if (!found) return found.error();
+  Scan scan(cluster, std::move(search), ranges);
+  const auto found = TAKE(search_step(scan, INT32_MAX));
 
   EventSheet sheet({.time_text = time_writer(request),
                     .open_ended = request.parameter("other") == "true",
                     .with_device_time = request.parameter("device_time") == "true",
                     .with_uncertain = request.parameter("uncertain") == "true"});
   if (const auto known = request.parameter("columns"); !known.empty()) sheet.learn({.value = std::string(known)});
-  for (const Event& event : *found) sheet.learn(event);
+  for (const Event& event : found) sheet.learn(event);
   csv::Writer rows(separator_of(request));
   sheet.write_header(rows);
   out.put("header", csv::byte_order_mark + rows.take());
-  for (const Event& event : *found) TRY(sheet.write_row(event, rows));
+  for (const Event& event : found) TRY(sheet.write_row(event, rows));
   out.put("csv", rows.take());
-  out.put("events", std::ssize(*found));
+  out.put("events", std::ssize(found));
   out.put("columns", document([&](Document& columns) {
             for (const std::string& name : sheet.fields()) columns.put(name, 0);
           }));
   out.put("other", sheet.has_other());
   out.put("device_time", sheet.has_device_time());
   out.put("uncertain", sheet.has_uncertain());
-  return put_progress(out, visit, cursors, look_back, total_size(*ranges), scan.remaining(), &Range::from);
+  return put_progress(out, visit, cursors, look_back, total_size(ranges), scan.remaining(), &Range::from);
 }
 
 Status write_series(Document& out, Visit& visit, Cluster& cluster) {
   const http::Request& request = visit.request;
   std::int64_t step_ms = 1;
   TRY(read_parameter(request, "step_ms", step_ms, INT64_MAX / 2));
-  const auto keys = charted_keys(request);
-  if (!keys) return keys.error();
+  const auto keys = TAKE(charted_keys(request));
   const bool is_single = request.parameter("keys").empty();
   Search search{.topic = visit.name, .filter = {.whole_key = is_single}};
-  for (const std::string& key : *keys) search.within.emplace_back(sites::path_of(key));
+  for (const std::string& key : keys) search.within.emplace_back(sites::path_of(key));
   LookBack look_back;
   Cursors cursors(visit, cluster, look_back);
-  auto ranges = select_events(visit, cluster, cursors, look_back, search, true);
-  if (!ranges) return ranges.error();
-  TRY(cursors.apply("cursor", *ranges, &Range::from));
+  auto ranges = TAKE(select_events(visit, cluster, cursors, look_back, search, true));
+  TRY(cursors.apply("cursor", ranges, &Range::from));
 
   SeriesByKey all;
-  for (const std::string& key : *keys)
+  for (const std::string& key : keys)
     all.try_emplace(key, std::string(request.parameter("field")), std::max<std::int64_t>(1, step_ms));
   ChartReading reading(cluster, search, look_back, all);
   if (begins_plain_chart(visit, search)) {
-    TRY(reading.begin(*ranges));
-    TRY(cursors.begin(*ranges));  // The table may have passed the ends that the cursors knew.
+    TRY(reading.begin(ranges));
+    TRY(cursors.begin(ranges));  // The table may have passed the ends that the cursors knew.
   } else {
-    TRY(look_back.open(cluster, search, *ranges, cursors.applied()));
+    TRY(look_back.open(cluster, search, ranges, cursors.applied()));
   }
-  const std::int64_t before = total_size(*ranges);
-  TRY(reading.read_until(*ranges, io::boottime_now() + step_time));
+  const std::int64_t before = total_size(ranges);
+  TRY(reading.read_until(ranges, io::boottime_now() + step_time));
   put_missing_period(out, visit, look_back.missing());
   note_chart(visit, all);
   if (is_single)
     describe(out, all.begin()->second);
   else
-    out.put_rows("series", *keys, [&](const std::string& key) {
+    out.put_rows("series", keys, [&](const std::string& key) {
       out.put("key", key);
       describe(out, all.at(key));
     });
-  out.put("end", cursors.of(*ranges, &Range::to));
-  return put_progress(out, visit, cursors, look_back, before, *ranges, &Range::from);
+  out.put("end", cursors.of(ranges, &Range::to));
+  return put_progress(out, visit, cursors, look_back, before, ranges, &Range::from);
 }
 
 }  // namespace edgelog::ops::console

@@ -67,21 +67,19 @@ std::string paused_name(const Visit& visit, const LogbookSubject& subject, const
 
 Result<std::unique_ptr<LogbookReading>> begin_reading(Visit& visit, Cluster& cluster, const LogbookSubject& subject) {
   const DeviceQuery query{{}, subject.site, Registry::site_devices_max, subject.door, visit.view()};
-  auto devices = visit.console.devices.page(visit.snapshot.sites, query, 0);
-  TRY(devices);
-  if (!devices->problem.empty()) return Error{Code::timeout, devices->problem};
-  TRY(fetch_readings(cluster, devices->rows, io::boottime_now() + seconds(20)));
+  auto devices = TAKE(visit.console.devices.page(visit.snapshot.sites, query, 0));
+  if (!devices.problem.empty()) return Error{Code::timeout, devices.problem};
+  TRY(fetch_readings(cluster, devices.rows, io::boottime_now() + seconds(20)));
   auto reading = std::make_unique<LogbookReading>(subject);
-  TRY(reading->plan(cluster, devices->rows, visit.is_viewer() ? visit.snapshot.topics : cluster.topics()));
+  TRY(reading->plan(cluster, devices.rows, visit.is_viewer() ? visit.snapshot.topics : cluster.topics()));
   return reading;
 }
 
 Status read_logbook_step(Visit& visit, const LogbookSubject& subject, std::unique_ptr<LogbookReading>& reading) {
   return visit.with_cluster("", [&](Cluster& cluster) -> Status {
     if (!reading) {
-      auto begun = begin_reading(visit, cluster, subject);
-      TRY(begun);
-      reading = std::move(*begun);
+      auto begun = TAKE(begin_reading(visit, cluster, subject));
+      reading = std::move(begun);
     }
     return reading->read_until(cluster, io::boottime_now() + milliseconds(400));
   });
@@ -138,9 +136,8 @@ Result<std::vector<LogbookCaveat>> find_caveats(Visit& visit, const LogbookFindi
   std::vector<LogbookCaveat> caveats;
   const Status read = visit.with_fleet_topics([&](Cluster& cluster) -> Status {
     if (asked.from_ms >= asked.to_ms) return Ok{};
-    const auto coverage = read_coverage(cluster, *find_named(visit.snapshot.buildings, visit.name), asked);
-    TRY(coverage);
-    Coverage all = with_silences(*coverage, visit.snapshot.notices);
+    const auto coverage = TAKE(read_coverage(cluster, *find_named(visit.snapshot.buildings, visit.name), asked));
+    Coverage all = with_silences(coverage, visit.snapshot.notices);
     std::erase_if(all.periods, [&](const CoveredPeriod& period) { return !concerns(found.question, period.span); });
     caveats = caveats_of(all);
     return Ok{};
@@ -158,24 +155,22 @@ Result<std::vector<LogbookCaveat>> find_caveats(Visit& visit, const LogbookFindi
 Status answer_logbook(Document& out, Visit& visit, const std::function<Status(const LogbookFindings&)>& write) {
   const Building* const site = find_named(visit.snapshot.buildings, visit.name);
   if (!site) return Error{Code::not_found, fmt::format("\"{}\" is not among the sites.", visit.name)};
-  const auto question = logbook_question(visit, *site);
-  TRY(question);
-  const auto subject = logbook_subject(visit);
-  TRY(subject);
+  const auto question = TAKE(logbook_question(visit, *site));
+  const auto subject = TAKE(logbook_subject(visit));
   const std::string_view given = visit.request.parameter("cursor");
   const std::string cursor = given.empty() ? text::hex(sasl::random_bytes(12)) : std::string(given);
-  const std::string name = paused_name(visit, *subject, cursor);
+  const std::string name = paused_name(visit, subject, cursor);
   auto reading = visit.console.logbooks.take(name);
-  if (Status read = read_logbook_step(visit, *subject, reading); !read) {
+  if (Status read = read_logbook_step(visit, subject, reading); !read) {
     if (reading && !given.empty() && read.error().code != Code::invalid)
       TRY(visit.console.logbooks.keep(name, std::move(reading)));
     return read;
   }
-  note_logbook_read(visit, *subject, *question);
+  note_logbook_read(visit, subject, question);
   visit.topics_read = reading->topics();
   const Logbook::Timeline timeline = reading->book().timeline(io::wall_now().value());
-  const LogbookAnswer answer = answer_from(timeline, *question);
-  TRY(write({*subject, timeline, answer, *reading, *question}));
+  const LogbookAnswer answer = answer_from(timeline, question);
+  TRY(write({subject, timeline, answer, *reading, question}));
   put_logbook_reach(out, visit, *reading);
   out.put("matching", std::ssize(answer.rows));
   out.put("next", reading->finished() ? "" : cursor);
@@ -227,10 +222,9 @@ Status write_logbook_csv(Document& out, Visit& visit) {
       return Error{Code::invalid,
                    fmt::format("A download holds at most {} lines. Choose fewer days.", count_text(rows_max))};
     if (!found.reading.finished()) return Ok{};
-    const auto caveats = find_caveats(visit, found);
-    TRY(caveats);
+    const auto caveats = TAKE(find_caveats(visit, found));
     csv::Writer sheet(separator_of(visit.request));
-    write_logbook_sheet(sheet, found.answer.rows, *caveats, time_writer(visit.request));
+    write_logbook_sheet(sheet, found.answer.rows, caveats, time_writer(visit.request));
     out.put("csv", csv::byte_order_mark + sheet.take());
     return Ok{};
   });

@@ -29,9 +29,8 @@ Status write_coverage(Document& out, Visit& visit) {
   TRY(read_parameter(visit.request, "from_ms", asked.from_ms, time_max_ms));
   if (asked.from_ms >= asked.to_ms) return Error{Code::invalid, "from_ms must be before to_ms."};
   return visit.with_fleet_topics([&](Cluster& cluster) -> Status {
-    const auto coverage = read_coverage(cluster, *site, asked);
-    TRY(coverage);
-    Coverage all = with_silences(*coverage, visit.snapshot.notices);
+    const auto coverage = TAKE(read_coverage(cluster, *site, asked));
+    Coverage all = with_silences(coverage, visit.snapshot.notices);
     TRY(add_dead_letters(cluster, all));
     if (visit.is_viewer()) hide_other_agents(*site, all);
     describe(out, all);

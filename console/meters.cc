@@ -29,10 +29,9 @@ Status add_unlisted_meters(Visit& visit, Cluster& cluster, SiteMeters& found) {
   std::ranges::sort(found.unlisted, {}, &ImportSummary::last_ms);
   for (const ImportSummary* import : found.unlisted) newest[import->topic] = import;
   for (const auto& [topic, import] : newest) {
-    const auto meters = use::find_meters(cluster, *import);
-    TRY(meters);
+    const auto meters = TAKE(use::find_meters(cluster, *import));
     visit.topics_read.insert(topic);
-    for (const Meter& one : *meters) found.meters[one].imported_until_ms = import->last_ms;
+    for (const Meter& one : meters) found.meters[one].imported_until_ms = import->last_ms;
   }
   return Ok{};
 }
@@ -213,10 +212,9 @@ void write_total_cells(csv::Writer& sheet, const use::Total& total) {
 }
 
 Status write_meters(Document& out, Visit& visit) {
-  const auto site = metered_site(visit, visit.name);
-  TRY(site);
+  const auto site = TAKE(metered_site(visit, visit.name));
   const MeterDirectory directory(visit, visit.request.parameter("zone"));
-  SiteMeters found = directory.of_site(**site);
+  SiteMeters found = directory.of_site(*site);
   if (!found.unlisted.empty())
     TRY(visit.with_cluster("", [&](Cluster& cluster) { return add_unlisted_meters(visit, cluster, found); }));
   if (!visit.request.parameter("archived").empty())

@@ -23,18 +23,17 @@ template <class Row>
 Status write_page(Document& out, const http::Request& request, const std::vector<Row>& rows, bool presorted = false) {
   const auto given = [&](std::string_view name) { return std::string(request.parameter(name)); };
   const auto listing =
-      list(rows, {given("show"), given("text"), given("sort"), text::split(given("label"), ','), presorted});
-  if (!listing) return listing.error();
+      TAKE(list(rows, {given("show"), given("text"), given("sort"), text::split(given("label"), ','), presorted}));
   std::int64_t begin = 0, limit = 100;
   TRY(read_parameter(request, "cursor", begin, INT32_MAX));
   TRY(read_parameter(request, "limit", limit, 500));
-  const std::int64_t matching = std::ssize(listing->rows), end = std::min(matching, begin + limit);
+  const std::int64_t matching = std::ssize(listing.rows), end = std::min(matching, begin + limit);
   out.put_object("counts", [&] {
-    for (const auto& [filter, count] : listing->counts) out.put(filter, count);
+    for (const auto& [filter, count] : listing.counts) out.put(filter, count);
   });
   out.put("matching", matching);
   out.put("next", end < matching ? end : unknown);
-  const std::span page(listing->rows.begin() + std::min(begin, end), listing->rows.begin() + end);
+  const std::span page(listing.rows.begin() + std::min(begin, end), listing.rows.begin() + end);
   out.put_rows(request.rest, page, [&](std::size_t index) { describe(out, rows[index]); });
   return Ok{};
 }
@@ -133,10 +132,9 @@ Status write_query(Document& out, Visit& visit) {
 
 Status write_settings(Document& out, Visit& visit) {
   return visit.with_cluster(visit.name, [&](Cluster& cluster) -> Status {
-    const auto settings = topic_settings(cluster, visit.name);
-    if (!settings) return settings.error();
+    const auto settings = TAKE(topic_settings(cluster, visit.name));
     visit.entry.topic = visit.name;
-    out.put_rows("settings", *settings);
+    out.put_rows("settings", settings);
     return Ok{};
   });
 }
@@ -164,13 +162,11 @@ Status write_trail_page(Document& out, Visit& visit) {
   TRY(read_parameter(visit.request, "limit", limit, 500));
   visit.entry.topic = audit::topic;
   return visit.with_own_login([&](Cluster& cluster) -> Status {
-    const auto page = read_trail_page(cluster, query, before, static_cast<std::size_t>(limit));
-    if (!page) return page.error();
-    const auto erasures = trail_erasures(cluster);
-    if (!erasures) return erasures.error();
-    out.put_rows("erasures", *erasures);
-    out.put_rows("entries", page->rows);
-    out.put("next", page->next);
+    const auto page = TAKE(read_trail_page(cluster, query, before, static_cast<std::size_t>(limit)));
+    const auto erasures = TAKE(trail_erasures(cluster));
+    out.put_rows("erasures", erasures);
+    out.put_rows("entries", page.rows);
+    out.put("next", page.next);
     return Ok{};
   });
 }
@@ -204,9 +200,8 @@ Result<http::Answer> answer_act(Visit& visit) {
   json::Reader reader;
   const Object form = Object::parse(reader, visit.request.body);
   if (!form.valid()) return Error{Code::invalid, "Expected a JSON object."};
-  auto act = plan(visit, form);
-  TRY(act);
-  visit.act = std::move(*act);
+  auto act = TAKE(plan(visit, form));
+  visit.act = std::move(act);
   return http::Answer{.body = document([&](Document& out) { out.put("message", visit.act->message); })};
 }
 

@@ -72,16 +72,14 @@ Status read_bars(Visit& visit, Cluster& cluster, const SiteMeters& known, UseCha
 }
 
 Result<UseChart> read_use_chart(Visit& visit) {
-  const auto site = metered_site(visit, visit.name);
-  TRY(site);
+  const auto site = TAKE(metered_site(visit, visit.name));
   const MeterDirectory directory(visit, visit.request.parameter("zone"));
-  SiteMeters known = directory.of_site(**site);
+  SiteMeters known = directory.of_site(*site);
   const std::string_view field = visit.request.parameter("quantity");
   UseChart chart{known.zone, meter::quantity_of(field.empty() ? "energy_wh" : field)};
   if (!chart.quantity) return Error{Code::invalid, "quantity: expected energy_wh, energy_returned_wh or volume_m3."};
-  auto calendar = asked_calendar(visit.request, chart.zone);
-  TRY(calendar);
-  chart.calendar = std::move(*calendar);
+  auto calendar = TAKE(asked_calendar(visit.request, chart.zone));
+  chart.calendar = std::move(calendar);
   TRY(choose_meters(visit, known, chart));
   TRY(visit.with_cluster("", [&](Cluster& cluster) { return read_bars(visit, cluster, known, chart); }));
   return chart;
@@ -144,45 +142,43 @@ void describe_member(Document& out, const use::MeterUse& one, const std::string&
 }  // namespace
 
 Status write_use(Document& out, Visit& visit) {
-  const auto chart = read_use_chart(visit);
-  TRY(chart);
-  out.put("bars_zone", chart->zone);
-  out.put("field", chart->quantity->counter);
-  out.put("unit", chart->quantity->unit);
-  out.put("missing", chart->missing.sentence);
+  const auto chart = TAKE(read_use_chart(visit));
+  out.put("bars_zone", chart.zone);
+  out.put("field", chart.quantity->counter);
+  out.put("unit", chart.quantity->unit);
+  out.put("missing", chart.missing.sentence);
   std::vector<std::string> keys;
-  keys.reserve(chart->meters.size());
-  for (const use::MeterUse& one : chart->meters) keys.push_back(one.meter.key);
+  keys.reserve(chart.meters.size());
+  for (const use::MeterUse& one : chart.meters) keys.push_back(one.meter.key);
   out.put_texts("keys", keys);
-  out.put("medium", chart->medium);
-  out.put_rows("meters", chart->meters, [&](const use::MeterUse& one) { describe_member(out, one, chart->zone); });
+  out.put("medium", chart.medium);
+  out.put_rows("meters", chart.meters, [&](const use::MeterUse& one) { describe_member(out, one, chart.zone); });
   std::size_t index = 0;
-  out.put_rows("bars", chart->calendar.spans, [&](const meter::Span& span) {
-    out.put("label", chart->calendar.labels[index]);
+  out.put_rows("bars", chart.calendar.spans, [&](const meter::Span& span) {
+    out.put("label", chart.calendar.labels[index]);
     out.put("from_ms", span.from_ms);
     out.put("to_ms", span.to_ms);
-    put_total(out, "use", total_of(chart->meters, index));
-    put_total(out, "year_before", total_of(chart->year_before, index++));
+    put_total(out, "use", total_of(chart.meters, index));
+    put_total(out, "year_before", total_of(chart.year_before, index++));
   });
-  put_steps(out, *chart);
+  put_steps(out, chart);
   return Ok{};
 }
 
 Status write_use_csv(Document& out, Visit& visit) {
-  const auto chart = read_use_chart(visit);
-  TRY(chart);
-  if (chart->missing.makes_incomplete && !accepts_partial_file(visit)) return Error{Code::io, chart->missing.sentence};
-  if (!chart->missing.sentence.empty()) out.put("missing", chart->missing.sentence);
+  const auto chart = TAKE(read_use_chart(visit));
+  if (chart.missing.makes_incomplete && !accepts_partial_file(visit)) return Error{Code::io, chart.missing.sentence};
+  if (!chart.missing.sentence.empty()) out.put("missing", chart.missing.sentence);
   csv::Writer sheet(separator_of(visit.request));
-  const std::string unit(chart->quantity->unit);
-  for (const std::string& title : std::vector<std::string>{"start in " + chart->zone, unit, "remark",
+  const std::string unit(chart.quantity->unit);
+  for (const std::string& title : std::vector<std::string>{"start in " + chart.zone, unit, "remark",
                                                            unit + " a year before", "remark a year before"})
     sheet.text(title);
   sheet.end_row();
-  for (std::size_t i = 0; i < chart->calendar.labels.size(); ++i) {
-    sheet.text(chart->calendar.labels[i]);
-    write_total_cells(sheet, total_of(chart->meters, i));
-    write_total_cells(sheet, total_of(chart->year_before, i));
+  for (std::size_t i = 0; i < chart.calendar.labels.size(); ++i) {
+    sheet.text(chart.calendar.labels[i]);
+    write_total_cells(sheet, total_of(chart.meters, i));
+    write_total_cells(sheet, total_of(chart.year_before, i));
     sheet.end_row();
   }
   out.put("csv", csv::byte_order_mark + sheet.take());

@@ -153,12 +153,11 @@ Result<ListedUse> list_site_use(Visit& visit) {
   std::erase_if(listed.all, [&only](const SiteSummary& site) { return !only.empty() && site.name != only; });
   visit.note_site(only);
   const bool sorted = sort_by_display_name(visit.request, listed.all);
-  const auto listing = list(listed.all, {given("show"), given("text"), listed.sign != 0 ? "name" : sort,
-                                         text::split(given("label"), ','), sorted});
-  TRY(listing);
-  listed.counts.assign(listing->counts.begin(), listing->counts.end());
-  listed.rows.reserve(listing->rows.size());
-  for (const std::size_t index : listing->rows) listed.rows.push_back({&listed.all[index]});
+  const auto listing = TAKE(list(listed.all, {given("show"), given("text"), listed.sign != 0 ? "name" : sort,
+                                              text::split(given("label"), ','), sorted}));
+  listed.counts.assign(listing.counts.begin(), listing.counts.end());
+  listed.rows.reserve(listing.rows.size());
+  for (const std::size_t index : listing.rows) listed.rows.push_back({&listed.all[index]});
   return listed;
 }
 
@@ -189,22 +188,21 @@ std::string ranking_sheet(std::span<const SiteUse> rows, char separator) {
 }  // namespace
 
 Status write_use_of_sites(Document& out, Visit& visit) {
-  auto listed = list_site_use(visit);
-  TRY(listed);
-  std::vector<SiteUse>& rows = listed->rows;
+  auto listed = TAKE(list_site_use(visit));
+  std::vector<SiteUse>& rows = listed.rows;
   std::int64_t begin = 0, limit = 100;
   TRY(read_parameter(visit.request, "cursor", begin, INT32_MAX));
   TRY(read_parameter(visit.request, "limit", limit, 500));
 
   const std::int64_t end = std::min<std::int64_t>(std::ssize(rows), begin + limit);
   const std::span page(rows.begin() + std::min(begin, end), rows.begin() + end);
-  TRY(add_months(visit, listed->sign != 0 ? std::span(rows) : page, visit.request.parameter("zone")));
-  if (listed->sign != 0) sort_by_use(rows, listed->sign);
+  TRY(add_months(visit, listed.sign != 0 ? std::span(rows) : page, visit.request.parameter("zone")));
+  if (listed.sign != 0) sort_by_use(rows, listed.sign);
   double most = 0;
   for (const SiteUse& row : rows) most = std::max(most, row.energy_last_month().value_or(0));
 
   out.put_object("counts", [&] {
-    for (const auto& [filter, count] : listed->counts) out.put(filter, count);
+    for (const auto& [filter, count] : listed.counts) out.put(filter, count);
   });
   out.put("matching", std::ssize(rows));
   out.put("next", end < std::ssize(rows) ? end : unknown);
@@ -215,11 +213,10 @@ Status write_use_of_sites(Document& out, Visit& visit) {
 }
 
 Status write_use_of_sites_csv(Document& out, Visit& visit) {
-  auto listed = list_site_use(visit);
-  TRY(listed);
-  std::vector<SiteUse>& rows = listed->rows;
+  auto listed = TAKE(list_site_use(visit));
+  std::vector<SiteUse>& rows = listed.rows;
   TRY(add_months(visit, rows, ""));
-  if (listed->sign != 0) sort_by_use(rows, listed->sign);
+  if (listed.sign != 0) sort_by_use(rows, listed.sign);
   const auto incomplete =
       std::ranges::find_if(rows, [](const SiteUse& row) { return row.months && !row.months->missing.empty(); });
   if (incomplete != rows.end() && !accepts_partial_file(visit)) return Error{Code::io, incomplete->months->missing};

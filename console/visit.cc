@@ -117,9 +117,8 @@ Status Visit::connect_showing(Turns& turns, Shows shows, const std::string& topi
 }
 
 Status Visit::with_own_login(const std::function<Status(Cluster&)>& work) {
-  auto options = console.access.own_login(request, visitor);
-  if (!options) return options.error();
-  return connect(console.searches, std::move(*options), audit::topic, work);
+  auto options = TAKE(console.access.own_login(request, visitor));
+  return connect(console.searches, std::move(options), audit::topic, work);
 }
 
 // A follower reads little and often, so it borrows connections. Any other request has its own.

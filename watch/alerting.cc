@@ -133,9 +133,8 @@ class Alerting {
   Status update_and_send(const Board::Surveyed& surveyed) {
     StoredAlerts& alerts = term_->alerts;
     collect();
-    const auto caught_up = alerts.follow_log(*surveyed.sites);
-    TRY(caught_up);
-    behind_ = !*caught_up;
+    const auto caught_up = TAKE(alerts.follow_log(*surveyed.sites));
+    behind_ = !caught_up;
     if (std::exchange(term_->surveyed_at, surveyed.at) != surveyed.at) {
       const Observation nothing_known{{}, [](const std::string&, const std::string&) { return true; }};
       Observation seen = surveyed.error.empty() ? observe(*surveyed.snapshot) : nothing_known;

@@ -46,11 +46,10 @@ class Election {
   Status find_coordinator() {
     constexpr wire::Version last_with_one_key = 3;
     TRY(cluster_.refresh(watch_topic));
-    const auto found = cluster_.ask<wire::FindCoordinatorResponse>(
-        Cluster::any_node, wire::FindCoordinatorRequest{watch_group}, last_with_one_key);
-    if (!found) return found.error();
-    coordinator_ = found->node_id;
-    return check_response(found->error_code);
+    const auto found = TAKE(cluster_.ask<wire::FindCoordinatorResponse>(
+        Cluster::any_node, wire::FindCoordinatorRequest{watch_group}, last_with_one_key));
+    coordinator_ = found.node_id;
+    return check_response(found.error_code);
   }
 
   // Whoever is active stays so.
@@ -70,21 +69,19 @@ class Election {
     wire::JoinGroupRequest request{watch_group, session_ms, session_ms, member_};
     request.protocol_type = watch_group;
     request.protocols.push_back({"one", as_bytes(board_.term() > 0 ? active_mark : standby_mark)});
-    const auto joined = cluster_.ask<wire::JoinGroupResponse>(coordinator_, request);
-    if (!joined) return joined.error();
-    const bool given_id = joined->error_code == wire::ErrorCode::member_id_required;
-    if (!given_id) TRY(check_response(joined->error_code));
-    member_ = joined->member_id;
+    const auto joined = TAKE(cluster_.ask<wire::JoinGroupResponse>(coordinator_, request));
+    const bool given_id = joined.error_code == wire::ErrorCode::member_id_required;
+    if (!given_id) TRY(check_response(joined.error_code));
+    member_ = joined.member_id;
     if (given_id) return false;
-    generation_ = joined->generation_id;
+    generation_ = joined.generation_id;
     const Instant asked = io::boottime_now();
-    const auto synced = cluster_.ask<wire::SyncGroupResponse>(
+    const auto synced = TAKE(cluster_.ask<wire::SyncGroupResponse>(
         coordinator_,
-        wire::SyncGroupRequest{watch_group, generation_, member_, {}, watch_group, "one", assign(*joined)});
-    if (!synced) return synced.error();
-    if (synced->error_code == wire::ErrorCode::rebalance_in_progress) return false;
-    TRY(check_response(synced->error_code));
-    active_ = as_text(synced->assignment) == active_mark;
+        wire::SyncGroupRequest{watch_group, generation_, member_, {}, watch_group, "one", assign(joined)}));
+    if (synced.error_code == wire::ErrorCode::rebalance_in_progress) return false;
+    TRY(check_response(synced.error_code));
+    active_ = as_text(synced.assignment) == active_mark;
     if (!active_) LOG(info, "standing by: another instance is active");
     renew(asked);
     return true;
@@ -102,16 +99,14 @@ class Election {
   // Takes part in one generation of the group.
   Status serve() {
     TRY(find_coordinator());
-    const auto joined = join();
-    if (!joined) return joined.error();
-    for (bool member = *joined; member && !board_.stopping;) {
+    const auto joined = TAKE(join());
+    for (bool member = joined; member && !board_.stopping;) {
       board_.rest(cluster_, seconds(2));
       const Instant asked = io::boottime_now();
-      const auto beat = cluster_.ask<wire::HeartbeatResponse>(
-          coordinator_, wire::HeartbeatRequest{watch_group, generation_, member_});
-      if (!beat) return beat.error();
-      member = beat->error_code != wire::ErrorCode::rebalance_in_progress;
-      if (member) TRY(check_response(beat->error_code));
+      const auto beat = TAKE(cluster_.ask<wire::HeartbeatResponse>(
+          coordinator_, wire::HeartbeatRequest{watch_group, generation_, member_}));
+      member = beat.error_code != wire::ErrorCode::rebalance_in_progress;
+      if (member) TRY(check_response(beat.error_code));
       renew(asked);
     }
     return Ok{};

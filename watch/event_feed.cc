@@ -115,15 +115,14 @@ bool EventFeed::has_read_old_events(const std::string& topic) const {
 // new topic, since a repeated alarm does less harm than a missed one.
 Status EventFeed::find_place(const Topic& topic) {
   const bool has_run = has_read_all_ || !saved_.empty() || places_.contains(topic.name);
-  const auto undeletion = has_run ? undeletion_of(cluster_, topic.name) : Result<Undeletion>(Undeletion{});
-  if (!undeletion) return undeletion.error();
+  const auto undeletion = TAKE(has_run ? undeletion_of(cluster_, topic.name) : Result<Undeletion>(Undeletion{}));
   const auto former = std::ranges::find_if(places_, [&](const auto& entry) {
-    return !undeletion->ends.empty() && entry.second.id == text::base64url(undeletion->previous_ids.back());
+    return !undeletion.ends.empty() && entry.second.id == text::base64url(undeletion.previous_ids.back());
   });
   if (former == places_.end())
     add_place(topic);
   else
-    places_.insert_or_assign(topic.name, place_after_undelete(former->second, topic, undeletion->ends));
+    places_.insert_or_assign(topic.name, place_after_undelete(former->second, topic, undeletion.ends));
   return Ok{};
 }
 

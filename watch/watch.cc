@@ -71,10 +71,8 @@ Status resolve(WatchSettings& w) {
   const auto admin = config::parse_endpoint(w.admin);
   if (!admin) return Error{Code::invalid, "admin: " + admin.error().what};
   w.cluster.brokers = joined(w.brokers);
-  const auto cluster = cluster_options(w.cluster);
-  if (!cluster) return cluster.error();
-  const auto workers = parse_addresses("workers", joined(w.workers));
-  if (!workers) return workers.error();
+  const auto cluster = TAKE(cluster_options(w.cluster));
+  const auto workers = TAKE(parse_addresses("workers", joined(w.workers)));
   if (!w.config.ping_url.empty() && !is_web_url(w.config.ping_url))
     return Error{Code::invalid, "ping_url: expected a URL that begins with https:// or http://"};
   std::string& console = w.config.console_url;
@@ -83,8 +81,8 @@ Status resolve(WatchSettings& w) {
       (!is_web_url(console) || std::ranges::any_of(console, [](char c) { return c <= ' ' || c == '#'; })))
     return Error{Code::invalid, "console_url: expected a URL that begins with https:// or http://, or \"\""};
   w.admin_address = *admin;
-  w.config.cluster = *cluster;
-  w.config.workers = *workers;
+  w.config.cluster = cluster;
+  w.config.workers = workers;
   if (w.config.name.empty()) w.config.name = host_name();
   return Ok{};
 }

@@ -99,9 +99,8 @@ Status Age::write(std::string_view plain, const Sink& sink) {
   while (!plain.empty()) {
     pollfd awaited{socket_.get(), POLLIN | POLLOUT, 0};
     if (::poll(&awaited, 1, -1) < 0 && errno != EINTR) return io::system_error("wait for", "age");
-    const auto goes_on = (awaited.revents & ~POLLOUT) != 0 ? read_some(sink) : Result<bool>(true);
-    TRY(goes_on);
-    if (!*goes_on) {
+    const auto goes_on = TAKE((awaited.revents & ~POLLOUT) != 0 ? read_some(sink) : Result<bool>(true));
+    if (!goes_on) {
       TRY(await_exit());
       return Error{Code::io, "age has ended before the backup did"};
     }
@@ -114,9 +113,8 @@ Status Age::write(std::string_view plain, const Sink& sink) {
 Status Age::finish(const Sink& sink) {
   ::shutdown(socket_.get(), SHUT_WR);
   while (true) {
-    const auto goes_on = read_some(sink);
-    TRY(goes_on);
-    if (!*goes_on) return await_exit();
+    const auto goes_on = TAKE(read_some(sink));
+    if (!goes_on) return await_exit();
   }
 }
 

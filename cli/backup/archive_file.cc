@@ -73,9 +73,8 @@ Status ArchiveWriter::begin_replacing(const std::vector<std::string>& recipients
   file_ = std::move(file);
   if (::ftruncate(file_.get(), 0) != 0) return io::system_error("write", partial_);
   if (!recipients.empty()) {
-    auto age = Age::encrypt(recipients);
-    TRY(age);
-    age_ = std::move(*age);
+    auto age = TAKE(Age::encrypt(recipients));
+    age_ = std::move(age);
   }
   return write(restore::archive_first_line);
 }

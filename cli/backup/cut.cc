@@ -70,28 +70,25 @@ Status Cut::fix_ends() {
     cluster_.pause(milliseconds(2));
   if (!coordinators) return coordinators.error();
   // A coordinator may complete a transaction during the hold, so its markers for the offsets need a later reading.
-  const auto offsets = read_ends();
-  if (!offsets) return offsets.error();
-  const auto records = read_ends();
-  if (!records) return records.error();
-  const auto last = read_ends();
-  if (!last) return last.error();
+  const auto offsets = TAKE(read_ends());
+  const auto records = TAKE(read_ends());
+  const auto last = TAKE(read_ends());
 
   ends_.clear();
   offline_.clear();
   for (const PartitionId& id : wanted_) {
-    if (!coordinators->contains(id) || !offsets->contains(id) || !records->contains(id) || !last->contains(id)) {
+    if (!coordinators->contains(id) || !offsets.contains(id) || !records.contains(id) || !last.contains(id)) {
       offline_.push_back(name_of(id));
       continue;
     }
-    if (of_transactions(id) && coordinators->at(id).epoch != last->at(id).epoch)
+    if (of_transactions(id) && coordinators->at(id).epoch != last.at(id).epoch)
       return Error{Code::timeout, "a transaction coordinator moved while the backup began"};
     if (of_transactions(id))
       ends_[id] = coordinators->at(id);
     else if (topics_.at(id.topic) == broker::offsets_topic)
-      ends_[id] = offsets->at(id);
+      ends_[id] = offsets.at(id);
     else
-      ends_[id] = (id == metadata_partition ? *last : *records).at(id);
+      ends_[id] = (id == metadata_partition ? last : records).at(id);
   }
   return Ok{};
 }
@@ -99,14 +96,13 @@ Status Cut::fix_ends() {
 Result<Cut::Ends> Cut::read_ends() {
   Ends ends;
   for (const NodeId node : nodes_) {
-    const auto response = ask(node, {Step::ends, number_}, "backup");
-    if (!response) return response.error();
-    if (!response->held)
+    const auto response = TAKE(ask(node, {Step::ends, number_}, "backup"));
+    if (!response.held)
       return Error{Code::timeout, "the brokers took more than 5 s to agree on a moment; is a disk slow?"};
-    for (const auto& partition : response->partitions) {
+    for (const auto& partition : response.partitions) {
       auto& known = ends[{partition.topic, partition.index}];
       if (partition.epoch >= known.epoch) known = partition;
-      if (partition.topic == broker::metadata_topic_id) skipped_ = response->skipped;
+      if (partition.topic == broker::metadata_topic_id) skipped_ = response.skipped;
     }
   }
   for (const PartitionId& id : wanted_)
@@ -157,18 +153,17 @@ Status Cut::copy_partition(const PartitionId& id, ArchiveWriter& archive, const 
       return Ok{};
     }
     const NodeId leader = id == metadata_partition ? cluster_.controller() : cluster_.leader(topic->name, id.index);
-    const auto read = ask(leader, {Step::read, number_, id.topic, id.index, from, whole.end}, name_of(id));
-    if (!read) return read.error();
-    if (read->start > from) from = whole.start = std::min(read->start, whole.end);  // retention was faster
-    const Offset on_disk = std::min(read->segment, whole.end);
+    const auto read = TAKE(ask(leader, {Step::read, number_, id.topic, id.index, from, whole.end}, name_of(id)));
+    if (read.start > from) from = whole.start = std::min(read.start, whole.end);  // retention was faster
+    const Offset on_disk = std::min(read.segment, whole.end);
     if (on_disk > from && !compacted_.contains(id.topic)) only_in_bucket_[topics_.at(id.topic)] += on_disk - from;
-    if (read->batches.empty() && read->segment >= whole.end) from = whole.end;  // the rest is in the bucket
+    if (read.batches.empty() && read.segment >= whole.end) from = whole.end;  // the rest is in the bucket
     if (from >= whole.end) return Ok{};
-    if (end_of(read->batches) <= from)
+    if (end_of(read.batches) <= from)
       return Error{Code::io, fmt::format("{}: the broker has nothing from offset {} to {}; run the backup again",
                                          name_of(id), from.value(), whole.end.value())};
-    from = end_of(read->batches);
-    return archive.add(Batches{id, read->segment, read->append_ms, read->batches});
+    from = end_of(read.batches);
+    return archive.add(Batches{id, read.segment, read.append_ms, read.batches});
   };
   while (from < whole.end) {
     if (io::boottime_now() - renewed_ > renewal_interval) tell_all(Step::renew);

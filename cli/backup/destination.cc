@@ -70,14 +70,13 @@ Result<Destination> find_destination(const Path& root, const Request& request) {
   const bool is_off = request.target && !has_nightly_backups(root);
   const Path settings = is_off ? nightly_settings(root).replace_extension(".off") : nightly_settings(root);
   if (is_off && !io::file_exists(settings)) return as_requested(request, *request.target);
-  const auto document = config::Document::from_file(settings);
-  TRY(document);
-  const config::Table table = document->root();
+  const auto document = TAKE(config::Document::from_file(settings));
+  const config::Table table = document.root();
   const Path folder = table.required_text("folder");
   const std::int64_t days = table.integer("keep", Kept().days, {1, backups_kept_max});
   const std::vector<std::string> keys = table.texts("encrypt_to", {});
   Destination chosen = as_requested(request, request.target.value_or(folder / ""));
-  TRY(document->finish());  // A misspelt `encrypt_to` must not give a plain file.
+  TRY(document.finish());  // A misspelt `encrypt_to` must not give a plain file.
   if (!folder.is_absolute()) return Error{Code::invalid, settings.string() + ": expected a full path as `folder`"};
   chosen.recipients.insert(chosen.recipients.end(), keys.begin(), keys.end());
   if (is_off || !lies_within(chosen.folder(), folder)) {

@@ -75,11 +75,10 @@ Path erasures_file(const Path& folder, const std::string& cluster_id) {
 }
 
 Status save_erasure_records(ops::Cluster& cluster, const Destination& series) {
-  const auto records = read_erasure_records(cluster);
-  TRY(records);
-  if (records->empty()) return Ok{};
+  const auto records = TAKE(read_erasure_records(cluster));
+  if (records.empty()) return Ok{};
   std::string lines = std::string(erasures_file_heading) + '\n';
-  for (const auto& [name, value] : *records) lines += fmt::format("{}\t{}\t{}\n", name.first, name.second, value);
+  for (const auto& [name, value] : records) lines += fmt::format("{}\t{}\t{}\n", name.first, name.second, value);
   return write_shelved(erasures_file(series.folder(), cluster.id()), lines, series.lake_recipients);
 }
 

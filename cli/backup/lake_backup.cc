@@ -124,13 +124,12 @@ class LakeSaver {
 // read afterwards, so they include all that the tables have obeyed.
 Result<SavedLake> LakeSaver::run() {
   const auto claims = source_.get(claims_key);
-  const auto tables = lake::list_tables(source_);
-  TRY(tables);
-  for (const std::string& name : *tables)
+  const auto tables = TAKE(lake::list_tables(source_));
+  for (const std::string& name : tables)
     if (const Status saved = repeat_while_changing([&] { return save_table(name); }); !saved)
       (saved.error().code == Code::full ? saved_.too_large : saved_.refusals)
           .push_back(name + ": " + saved.error().what);
-  TRY(name_removed_tables(*tables));
+  TRY(name_removed_tables(tables));
   // If no table continues, this may be another lake, which lacks the copy's gaps and requests too.
   const bool has_all_tables = saved_.refusals.empty() && saved_.too_large.empty();
   if (saved_.tables == 0 && !has_all_tables) return saved_;
@@ -141,10 +140,9 @@ Result<SavedLake> LakeSaver::run() {
 
 Status LakeSaver::save_table(const std::string& name) {
   const lake::Folder folder{&source_, lake::topic_prefix(name)};
-  const auto loaded = lake::load_table_files(folder);
-  TRY(loaded);
-  if (!*loaded) return Error{Code::corrupt, "it has no metadata; " + folder.remedy()};
-  const lake::TableFiles& table = **loaded;
+  const auto loaded = TAKE(lake::load_table_files(folder));
+  if (!loaded) return Error{Code::corrupt, "it has no metadata; " + folder.remedy()};
+  const lake::TableFiles& table = *loaded;
   TRY(check_lineage(shelf_of(name), table.metadata));
   TRY(make_room_for_table(name, table));
   TRY(io::make_folder(shelf_of(name)));
@@ -166,9 +164,8 @@ Status LakeSaver::save_table(const std::string& name) {
 Result<std::set<std::string>> LakeSaver::keys_of_rest() const {
   std::set<std::string> keys;
   for (const char* const prefix : {"edgelog/", "erasures/", "copies/"}) {
-    const auto objects = bucket::list_all(source_, prefix);
-    if (!objects) return objects.error();
-    for (const bucket::Info& object : *objects) keys.insert(object.key);
+    const auto objects = TAKE(bucket::list_all(source_, prefix));
+    for (const bucket::Info& object : objects) keys.insert(object.key);
   }
   keys.erase(claims_key);
   return keys;
@@ -178,21 +175,18 @@ Result<std::set<std::string>> LakeSaver::keys_of_rest() const {
 Status LakeSaver::save_rest(const std::optional<std::string>& claims) {
   TRY(io::make_folder(shelf_of("")));
   ShelfIndex index;
-  const auto before = keys_of_rest();
-  TRY(before);
-  for (const std::string& key : *before) TRY(add_object(index, key));
-  const auto after = keys_of_rest();
-  TRY(after);
-  if (*after != *before) return Error{Code::exists, source_.url() + " keeps changing; run the backup again"};
+  const auto before = TAKE(keys_of_rest());
+  for (const std::string& key : before) TRY(add_object(index, key));
+  const auto after = TAKE(keys_of_rest());
+  if (after != before) return Error{Code::exists, source_.url() + " keeps changing; run the backup again"};
   if (claims) TRY(add_content(index, claims_key, *claims));
   return publish(std::move(index));
 }
 
 Status LakeSaver::name_removed_tables(const std::vector<std::string>& tables) {
-  auto shelves = content_of(options_.copy);
-  TRY(shelves);
-  for (const std::string& table : tables) std::erase(*shelves, opaque_name(table));
-  for (const std::string& shelf : *shelves)
+  auto shelves = TAKE(content_of(options_.copy));
+  for (const std::string& table : tables) std::erase(shelves, opaque_name(table));
+  for (const std::string& shelf : shelves)
     if (io::file_exists(options_.copy / shelf / lineage_file))
       saved_.refusals.push_back(copy_has_more("a table was removed", options_.copy / shelf).what);
   return Ok{};
@@ -216,15 +210,13 @@ std::int64_t LakeSaver::new_bytes_of(const std::string& name, const lake::TableF
 // What the shelf has beside the table's present data files. Each file that it lacks is decoded, so that damage
 // never replaces good files.
 Result<std::vector<Path>> LakeSaver::replaced_files(const std::string& name, const lake::TableFiles& table) const {
-  const auto content = content_of(shelf_of(name));
-  TRY(content);
-  std::set<std::string> names(content->begin(), content->end());
+  const auto content = TAKE(content_of(shelf_of(name)));
+  std::set<std::string> names(content.begin(), content.end());
   for (const lake::DataFile* file : table.contents.files()) {
     const std::string key = table.folder.key(file->name);
     if (const auto info = source_.head(key); info && names.erase(shelved_name(key, *info)) > 0) continue;
-    const auto bytes = table.folder.get(file->name);
-    TRY(bytes);
-    TRY(lake::verify_file(table.folder, table.metadata.columns, *file, *bytes));
+    const auto bytes = TAKE(table.folder.get(file->name));
+    TRY(lake::verify_file(table.folder, table.metadata.columns, *file, bytes));
   }
   names.erase(lineage_file);
   std::vector<Path> files;
@@ -239,14 +231,13 @@ Status LakeSaver::make_room_for_table(const std::string& name, const lake::Table
   const std::int64_t new_bytes = new_bytes_of(name, table);
   Status room = options_.make_room(new_bytes);
   if (room || room.error().code != Code::full || !has_erased_rows(shelf_of(name), table.metadata)) return room;
-  const auto replaced = replaced_files(name, table);
-  TRY(replaced);
+  const auto replaced = TAKE(replaced_files(name, table));
   std::int64_t old_bytes = 0;
-  for (const Path& file : *replaced)
+  for (const Path& file : replaced)
     if (struct stat about{}; ::stat(file.c_str(), &about) == 0) old_bytes += about.st_size;
   if (old_bytes < new_bytes && !options_.make_room(new_bytes - old_bytes))
     return Error{Code::full, "its copy still has erased rows: " + room.error().what};
-  for (const Path& file : *replaced)
+  for (const Path& file : replaced)
     if (::unlink(file.c_str()) != 0) return io::system_error("delete", file);
   return Ok{};
 }
@@ -264,12 +255,11 @@ Status LakeSaver::add_data_file(ShelfIndex& index, const lake::TableFiles& table
   const std::string name = shelved_name(key, *info);
   index.objects.push_back({key, name, info->modified});
   if (io::file_exists(shelf_of(index.table) / name)) return Ok{};
-  const auto content = table.folder.get(file.name);
-  TRY(content);
-  TRY(lake::verify_file(table.folder, table.metadata.columns, file, *content));
+  const auto content = TAKE(table.folder.get(file.name));
+  TRY(lake::verify_file(table.folder, table.metadata.columns, file, content));
   ++saved_.files;
   saved_.bytes += file.bytes;
-  return shelve(shelf_of(index.table) / name, *content);
+  return shelve(shelf_of(index.table) / name, content);
 }
 
 Status LakeSaver::add_object(ShelfIndex& index, const std::string& key) const {
@@ -293,9 +283,8 @@ Status LakeSaver::publish(ShelfIndex index) const {
   TRY(write_shelved(shelf / shelf_index_file, index.encode(), options_.recipients));
   std::set<std::string> needed{shelf_index_file, lineage_file};
   for (const ShelvedObject& object : index.objects) needed.insert(object.file);
-  const auto names = content_of(shelf);
-  TRY(names);
-  for (const std::string& name : *names)
+  const auto names = TAKE(content_of(shelf));
+  for (const std::string& name : names)
     if (!needed.contains(name) && ::unlink((shelf / name).c_str()) != 0)
       return io::system_error("delete", shelf / name);
   return Ok{};
@@ -304,11 +293,10 @@ Status LakeSaver::publish(ShelfIndex index) const {
 }  // namespace
 
 Result<SavedLake> back_up_lake(const LocalLake& local, const LakeBackupOptions& options) {
-  const auto source = bucket::open({local.folder});
-  TRY(source);
-  TRY(lake::note_copy(**source, options.copy));  // `lake erase` names the copies.
+  const auto source = TAKE(bucket::open({local.folder}));
+  TRY(lake::note_copy(*source, options.copy));  // `lake erase` names the copies.
   TRY(io::make_folder(options.copy));
-  return LakeSaver(**source, options).run();
+  return LakeSaver(*source, options).run();
 }
 
 std::vector<std::string> lakes_without_copy(const Path& root) {

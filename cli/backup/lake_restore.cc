@@ -159,8 +159,7 @@ Path LakeRestore::carry_out(const Progress& progress) {
 
 // One damaged file must not cost the other years.
 Status LakeRestore::stage(const Progress& progress) {
-  const auto staging = begin_lake_staging(wanted_.front().owner, local_.folder);
-  TRY(staging);
+  const auto staging = TAKE(begin_lake_staging(wanted_.front().owner, local_.folder));
   const std::int64_t total = shelved_bytes(copy_, wanted_);
   std::int64_t bytes = 0;
   for (const ShelfIndex& index : wanted_)
@@ -171,7 +170,7 @@ Status LakeRestore::stage(const Progress& progress) {
             fmt::format("{} is missing (see `edgelog lake repair`): {}", object.key, content.error().what));
         continue;
       }
-      TRY(put_back(**staging, object, *content));
+      TRY(put_back(*staging, object, *content));
       progress("Restoring the lake", bytes += std::ssize(*content), total);
     }
   return Ok{};

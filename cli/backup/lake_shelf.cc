@@ -16,10 +16,9 @@ Path LocalLake::copy_in(const Path& backups, const std::string& cluster_id) cons
 
 Result<std::vector<LocalLake>> local_lakes(const Path& root, const std::string& settings) {
   constexpr std::string_view file_scheme = "file://";
-  const auto document = config::Document::from_text(settings, root / connect_settings);
-  TRY(document);
+  const auto document = TAKE(config::Document::from_text(settings, root / connect_settings));
   std::vector<LocalLake> lakes;
-  for (const auto& [name, table] : document->root().named_tables("lake")) {
+  for (const auto& [name, table] : document.root().named_tables("lake")) {
     std::string url = table.text("url", "");
     if (url.starts_with(file_scheme)) url.erase(0, file_scheme.size());
     if (url.empty() || url.find("://") != std::string::npos) continue;

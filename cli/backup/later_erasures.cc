@@ -165,9 +165,8 @@ Status LaterErasures::add_records(broker::Store& store, const broker::Controller
                                   const restore::Plan& plan) {
   if (records_.empty()) return Ok{};
   const StagedLog log{store, controller, plan};
-  const auto restored = read_erasure_records(store, controller);
-  TRY(restored);
-  std::erase_if(records_, [&](const auto& record) { return restored->contains(record.first); });
+  const auto restored = TAKE(read_erasure_records(store, controller));
+  std::erase_if(records_, [&](const auto& record) { return restored.contains(record.first); });
   std::vector<lake::Request> requests;
   for (const auto& [name, value] : records_) {
     const auto& [topic, key] = name;
@@ -185,10 +184,9 @@ Status LaterErasures::hide_events(broker::Store& store, const broker::Controller
   const StagedLog log{store, controller, plan};
   requests_ = std::ssize(requests);
   for (const auto& [name, topic] : controller.topics()) {
-    const auto hidden = hide_in_topic(log, topic, ops::erasing::requests_for(name, requests));
-    TRY(hidden);
-    events_ += hidden->events;
-    has_unsearched_history_ |= hidden->has_history;
+    const auto hidden = TAKE(hide_in_topic(log, topic, ops::erasing::requests_for(name, requests)));
+    events_ += hidden.events;
+    has_unsearched_history_ |= hidden.has_history;
   }
   return Ok{};
 }

@@ -45,12 +45,10 @@ Status PresentLog::read(NodeId node) {
   broker::StoreConfig config;
   config.node = node;
   config.replicated = config.inspect = true;
-  auto store = broker::Store::open(disk_, config, {}, io::boottime_now());
-  if (!store) return std::move(store).error();
-  store_ = std::move(*store);
-  auto inventory = restore::take_inventory(*store_);
-  if (!inventory) return std::move(inventory).error();
-  inventory_ = std::move(*inventory);
+  auto store = TAKE(broker::Store::open(disk_, config, {}, io::boottime_now()));
+  store_ = std::move(store);
+  auto inventory = TAKE(restore::take_inventory(*store_));
+  inventory_ = std::move(inventory);
   holdings_.controller = inventory_.controller;
   for (const broker::Partition* const partition : store_->all()) {
     const broker::PartitionId& id = partition->id();

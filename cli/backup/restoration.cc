@@ -107,9 +107,8 @@ Result<std::int64_t> check_archive_file(const RestoreOptions& options, ServerFil
 }
 
 Status Restoration::read_file() {
-  const auto bytes = check_archive_file(options_, files_, outline_, progress_);
-  if (!bytes) return bytes.error();
-  file_bytes_ = *bytes;
+  const auto bytes = TAKE(check_archive_file(options_, files_, outline_, progress_));
+  file_bytes_ = bytes;
   later_erasures_.read_beside(options_.file, outline_.heading.cluster_id, options_.identity);
   return Ok{};
 }
@@ -120,21 +119,18 @@ restore::Sources Restoration::sources() const {
 
 Status Restoration::survey() {
   if (!bucket_) {
-    auto opened = bucket::open(remote_.settings);
-    if (!opened) return opened.error();
-    bucket_ = std::move(*opened);
+    auto opened = TAKE(bucket::open(remote_.settings));
+    bucket_ = std::move(opened);
   }
-  auto found = restore::survey({*bucket_, Prng(0)}, sources().file, options_.generation);
-  if (!found) return found.error();
-  findings_ = std::move(*found);
+  auto found = TAKE(restore::survey({*bucket_, Prng(0)}, sources().file, options_.generation));
+  findings_ = std::move(found);
   return Ok{};
 }
 
 Status Restoration::find_bucket() {
   if (options_.joins() || options_.without_history) return Ok{};
-  auto remote = remote_settings(options_.remote, options_.root, files_);
-  if (!remote) return remote.error();
-  remote_ = std::move(*remote);
+  auto remote = TAKE(remote_settings(options_.remote, options_.root, files_));
+  remote_ = std::move(remote);
   // Topics may have been tiered after the file was written. If not, the bucket has nothing of this cluster.
   const bool needs_bucket = options_.from_bucket() || !outline_.metadata.generation.name.empty();
   if (!needs_bucket && remote_.settings.url.empty()) return Ok{};
@@ -248,13 +244,12 @@ Result<std::vector<std::string>> Restoration::carry_out() {
 
 Status Restoration::stage() {
   const bool is_new = !io::file_exists(options_.data);
-  const auto staging = begin_staging(options_.data);
-  if (!staging) return staging.error();
+  const auto staging = TAKE(begin_staging(options_.data));
   if (const passwd* const user = is_new && options_.data == usual_data ? ::getpwnam("edgelog-broker") : nullptr)
     if (::chown(options_.data.c_str(), user->pw_uid, user->pw_gid) != 0)
       return io::system_error("chown", options_.data);
-  if (options_.joins()) return leave_cluster(*staging);
-  TRY(build_log(*staging));
+  if (options_.joins()) return leave_cluster(staging);
+  TRY(build_log(staging));
   if (restores_settings()) {
     const ServerFiles::Sites sites = files_.merge_register(options_.root);
     report_.push_back(revocation_line(sites));
@@ -265,9 +260,8 @@ Status Restoration::stage() {
   } else {
     report_.emplace_back("Revocations: unchanged, since no settings were restored.");
   }
-  const auto warnings = files_.stage(options_.root);
-  if (!warnings) return warnings.error();
-  report_.insert(report_.end(), warnings->begin(), warnings->end());
+  const auto warnings = TAKE(files_.stage(options_.root));
+  report_.insert(report_.end(), warnings.begin(), warnings.end());
   return Ok{};
 }
 
@@ -323,8 +317,7 @@ Status Restoration::build_log(const Path& staging) {
       [this, total = file_bytes_ + plan_.downloaded_bytes()](std::int64_t bytes) {
         progress_("Restoring", bytes, total);
       }};
-  const auto rollbacks = restore::perform(plan_, performance, builder);
-  if (!rollbacks) return rollbacks.error();
+  const auto rollbacks = TAKE(restore::perform(plan_, performance, builder));
   const auto replaced = present_ ? std::optional(present_->inventory()) : std::nullopt;
   // An order may have been withdrawn since the backup, and a site cannot undo an upgrade.
   builder.remove_keys(std::string(fleet::sites_topic), fleet::key_of(fleet::Kind::upgrade, ""));
@@ -334,15 +327,14 @@ Status Restoration::build_log(const Path& staging) {
     moves = keep_later_moves(later_logins_ ? present_.get() : nullptr, store, inventory.controller, plan_.heading.at);
     return moves ? later_erasures_.add_records(store, inventory.controller, plan_) : moves.error();
   });
-  const auto restored = builder.finish(replaced);
-  if (!restored) return restored.error();
-  std::vector<std::string> losses = rollback_lines(*rollbacks);
+  const auto restored = TAKE(builder.finish(replaced));
+  std::vector<std::string> losses = rollback_lines(rollbacks);
   if (builder.removed_keys() > 0)
     losses.push_back(fmt::format("Upgrades: {} suspended. To go on with a rollout, repeat `edgelog fleet upgrade`.",
                                  ops::plural(builder.removed_keys(), "order")));
   if (findings_)
     losses.insert(losses.begin(), fmt::format("This cluster writes to {}/{}.", bucket_->url(), generation_));
-  for (const auto& lines : {losses, user_lines(*restored, replaced), kept, *moves, later_erasures_.report(plan_)})
+  for (const auto& lines : {losses, user_lines(restored, replaced), kept, *moves, later_erasures_.report(plan_)})
     report_.insert(report_.end(), lines.begin(), lines.end());
   return note_age_of_logins(staging, options_.data, plan_, later_logins_);
 }
@@ -352,9 +344,8 @@ Status Restoration::swap_in() {
   for (const Path& folder : folders()) {
     // Without `meta` a broker refuses the directory. Workers cannot start before their settings, which follow the
     // pause.
-    const auto aside = swap_in_staged(folder, stamp, folder == options_.data ? "meta" : "connect.toml");
-    if (!aside) return aside.error();
-    if (!aside->empty()) report_.push_back(fmt::format("Kept until you delete it: {}", aside->string()));
+    const auto aside = TAKE(swap_in_staged(folder, stamp, folder == options_.data ? "meta" : "connect.toml"));
+    if (!aside.empty()) report_.push_back(fmt::format("Kept until you delete it: {}", aside.string()));
   }
   return hand_to_owner(options_.data);
 }

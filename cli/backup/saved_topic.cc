@@ -49,16 +49,13 @@ Status SavedTopic::find_topic(const std::string& name) {
 }
 
 Status SavedTopic::find_history() {
-  auto remote = remote_settings(options_.remote, options_.root, files_);
-  if (!remote) return remote.error();
-  remote_ = std::move(*remote);
-  auto opened = bucket::open(remote_.settings);
-  if (!opened) return opened.error();
-  bucket_ = std::move(*opened);
-  const auto findings = restore::survey({*bucket_, Prng(0)}, &outline_, options_.generation);
-  if (!findings) return findings.error();
+  auto remote = TAKE(remote_settings(options_.remote, options_.root, files_));
+  remote_ = std::move(remote);
+  auto opened = TAKE(bucket::open(remote_.settings));
+  bucket_ = std::move(opened);
+  const auto findings = TAKE(restore::survey({*bucket_, Prng(0)}, &outline_, options_.generation));
   const restore::Plan plan =
-      restore::make_plan({&outline_, &*findings}, {.as_of_file = true, .keep = restore::Keep::file},
+      restore::make_plan({&outline_, &findings}, {.as_of_file = true, .keep = restore::Keep::file},
                          restore::tier::generation_name(io::wall_now(), 0));
   for (auto& [index, part] : parts_) {
     const restore::PartitionPlan& planned = plan.partitions.at({topic_.id, index});
@@ -88,10 +85,9 @@ Status SavedTopic::count() {
       });
   TRY(counted);
   summary_.missing += lost_in_bucket_;
-  const auto committing = restore::committing_producers(outline_);
-  if (!committing) return committing.error();
+  const auto committing = TAKE(restore::committing_producers(outline_));
   for (auto& [index, part] : parts_) {
-    part.committed.finish(*committing);
+    part.committed.finish(committing);
     summary_.events += part.committed.events();
     summary_.aborted += part.committed.aborted_events();
   }
@@ -136,15 +132,14 @@ Status SavedTopic::read_batches(std::string_view doing, const VisitBatch& visit)
 Status SavedTopic::read_events(PartitionIndex index, Bytes batch, const record::BatchHeader& header,
                                const std::function<Status(const ops::EventView&)>& visit) {
   if (header.control() || header.count == 0) return Ok{};
-  auto records = record::open_records(batch, header, scratch_, record::Limits{}.plain_bytes_max);
-  if (!records) return records.error();
+  auto records = TAKE(record::open_records(batch, header, scratch_, record::Limits{}.plain_bytes_max));
   const bool append_time = header.has(record::attribute::log_append_time);
   const Offset start = parts_.at(index).start;
-  for (ops::EventView event{index}; records->next(event.record);) {
+  for (ops::EventView event{index}; records.next(event.record);) {
     event.time_ms = append_time ? header.max_timestamp : header.base_timestamp + event.record.timestamp_delta;
     if (header.base_offset + event.record.offset_delta >= start && !event.is_fence()) TRY(visit(event));
   }
-  if (records->ok()) return Ok{};
+  if (records.ok()) return Ok{};
   return Error{Code::corrupt, fmt::format("{}-{} has a malformed record at offset {}", topic_.name, index.value(),
                                           header.base_offset.value())};
 }

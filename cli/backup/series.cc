@@ -49,10 +49,9 @@ Path Series::name_at(WallMillis at, bool encrypted) const {
 }
 
 Result<std::vector<Path>> Series::oldest_first() const {
-  const auto names = content_of(folder_);
-  TRY(names);
+  const auto names = TAKE(content_of(folder_));
   std::vector<Path> files;
-  for (const std::string& name : *names)
+  for (const std::string& name : names)
     if (name.starts_with(prefix_) && is_dated_name(name.substr(prefix_.size()))) files.push_back(folder_ / name);
   std::ranges::sort(files);
   // Files from a clock that was ahead would otherwise never expire, and push the true ones out.
@@ -86,29 +85,27 @@ Path Series::last_good() const {
 Status Series::make_room(RoomNeeded needed) {
   std::int64_t missing = missing_room(folder_, needed);
   if (missing == 0) return Ok{};
-  const auto files = least_needed_first();
-  TRY(files);
+  const auto files = TAKE(least_needed_first());
   std::size_t count = 0;
-  for (; missing > 0 && count + files_spared < files->size(); ++count) missing -= size_of((*files)[count]);
+  for (; missing > 0 && count + files_spared < files.size(); ++count) missing -= size_of(files[count]);
   if (missing > 0) return check_room_for(folder_, needed);
-  for (std::size_t i = 0; i < count; ++i) TRY(remove((*files)[i]));
+  for (std::size_t i = 0; i < count; ++i) TRY(remove(files[i]));
   return Ok{};
 }
 
 Status Series::give_way(const Path& log, std::int64_t reserve) {
-  auto older = least_needed_first();
-  TRY(older);
-  if (older->empty()) return Ok{};
-  older->pop_back();
+  auto older = TAKE(least_needed_first());
+  if (older.empty()) return Ok{};
+  older.pop_back();
   // A file from the future may be the last good one, if it is today's clock that is wrong.
-  if (written_.empty() && !older->empty() && older->back() > next_name(true)) older->pop_back();
+  if (written_.empty() && !older.empty() && older.back() > next_name(true)) older.pop_back();
   std::int64_t bytes = 0;
-  for (const Path& file : *older) bytes += size_of(file);
+  for (const Path& file : older) bytes += size_of(file);
   // Some file systems show freed room late, so it is counted: each byte becomes free, and no longer needs two.
   // Where only one of the two lacks room, its own quota is the cause, and the log gains nothing.
   const RoomNeeded needed{2 * bytes, reserve};
   std::int64_t missing = std::min(missing_room(log, needed), missing_room(folder_, needed));
-  for (auto file = older->begin(); missing > 0 && file != older->end(); ++file) {
+  for (auto file = older.begin(); missing > 0 && file != older.end(); ++file) {
     missing -= 3 * size_of(*file);
     TRY(remove(*file));
   }
@@ -118,15 +115,14 @@ Status Series::give_way(const Path& log, std::int64_t reserve) {
 Status Series::keep(Kept kept, const Path& newest) {
   constexpr std::int64_t hour_ms = 3'600'000, slack_hours = 2;  // for daylight saving time, and a timer that was late
   written_ = newest;
-  auto files = oldest_first();
-  TRY(files);
-  std::erase(*files, newest);
-  files->push_back(newest);
+  auto files = TAKE(oldest_first());
+  std::erase(files, newest);
+  files.push_back(newest);
   std::set<std::string> days;
-  for (const Path& file : *files) days.insert(day_of(file));
+  for (const Path& file : files) days.insert(day_of(file));
   // A backup by hand may begin a day before the nightly one is due, and must not end the oldest day early.
   const Path young = name_at(WallMillis{now_.value() - (kept.days * 24 - slack_hours) * hour_ms}, false);
-  for (auto file = files->begin(); files->end() - file > kept.files; ++file) {
+  for (auto file = files.begin(); files.end() - file > kept.files; ++file) {
     const bool begins_day = days.erase(day_of(*file)) > 0;
     const bool is_recent = std::ssize(days) < kept.days || (young < *file && *file < newest);
     if (!begins_day || !is_recent) TRY(remove(*file));

@@ -52,9 +52,8 @@ Status add_tree(const Path& root, const Path& path, ArchiveWriter& archive) {
                              owner ? owner->pw_name : "root", members ? members->gr_name : "root",
                              as_bytes(*content)}));
   if (type != Type::folder) return Ok{};
-  const auto names = content_of(root / path);
-  if (!names) return names.error();
-  for (const std::string& name : *names)
+  const auto names = TAKE(content_of(root / path));
+  for (const std::string& name : names)
     if (path / name != Path(settings_folder) / worker::pause_file) TRY(add_tree(root, path / name, archive));
   return Ok{};
 }
@@ -97,9 +96,8 @@ bool is_successor(const std::string& newer, const std::string& older) {
 Result<std::vector<std::string>> add_server_files(const Path& root, ArchiveWriter& archive) {
   std::vector<std::string> folders;
   for (const Path parent : {"etc", units_folder, "var/lib"}) {
-    const auto names = content_of(root / parent);
-    if (!names) return names.error();
-    for (const std::string& name : *names) {
+    const auto names = TAKE(content_of(root / parent));
+    for (const std::string& name : names) {
       if (!is_top_folder(parent / name)) continue;
       if (const Status added = add_tree(root, parent / name, archive); !added)
         return Error{Code::io, added.error().what + (::geteuid() == 0 ? "" : "; run the backup with sudo")};
@@ -175,11 +173,10 @@ void ServerFiles::pause_workers(const std::string& lines) {
 Result<std::vector<std::string>> ServerFiles::stage(const Path& root) const {
   std::set<std::string> missing;
   for (const std::string& folder : folders_) {
-    const auto staging = begin_staging(root / folder);
-    if (!staging) return staging.error();
+    const auto staging = TAKE(begin_staging(root / folder));
     for (const auto& [path, entry] : entries_) {
       if (!path.starts_with(folder + '/')) continue;
-      const Path staged = *staging / path.substr(folder.size() + 1);
+      const Path staged = staging / path.substr(folder.size() + 1);
       TRY(create_entry(staged, entry.file.type, entry.content));
       TRY(set_owner_and_mode(staged, entry.file, missing));
     }

@@ -71,10 +71,9 @@ Status ShadowDisk::truncate(port::FileId file, std::uint64_t size) {
 }
 
 Status ShadowDisk::rename(std::string_view from, std::string_view to) {
-  const auto file = find(std::string(from));
-  if (!file) return file.error();
+  const auto file = TAKE(find(std::string(from)));
   TRY(remove(from));
-  files_[std::string(to)] = *file;
+  files_[std::string(to)] = file;
   return Ok{};
 }
 
@@ -89,10 +88,9 @@ Status ShadowDisk::make_directory(std::string_view path) {
 }
 
 Result<std::vector<std::string>> ShadowDisk::list(std::string_view directory) {
-  const auto folder = find(std::string(directory));
-  if (!folder) return folder.error();
+  const auto folder = TAKE(find(std::string(directory)));
   std::set<std::string> names;
-  if (const Path& real = (*folder)->real; !real.empty()) {
+  if (const Path& real = folder->real; !real.empty()) {
     std::error_code failure;
     for (std::filesystem::directory_iterator entry(real, failure), end; !failure && entry != end;
          entry.increment(failure))

@@ -90,12 +90,10 @@ Status alert_list(Call& call) {
   if (const auto tried = list(Notices{}, query); !tried) return Error{Code::invalid, "--" + tried.error().what};
   std::int64_t limit = 1000;
   TRY(call.number("limit", limit, {1, AlertLog::notices_max}));
-  const auto snapshot = survey_alerts(call, true);
-  TRY(snapshot);
+  const auto snapshot = TAKE(survey_alerts(call, true));
   if (!query.site.empty()) {
-    const auto site = site_named(*snapshot, query.site);
-    TRY(site);
-    query.site = *site;
+    const auto site = TAKE(site_named(snapshot, query.site));
+    query.site = site;
   }
   // The list of devices may be long, so it is read only when it is needed. A login may not see it at all.
   std::optional<Registry> registry;
@@ -105,9 +103,9 @@ Status alert_list(Call& call) {
     return *registry;
   };
   AlarmDevices devices;
-  devices.expect(snapshot->notices);
+  devices.expect(snapshot.notices);
   query.device_text = [&](const Notice& notice) { return devices.find(listed(), notice).text(); };
-  const Notices rows = list(snapshot->notices, query)->rows;
+  const Notices rows = list(snapshot.notices, query)->rows;
   std::vector<Notice> notices = copies_of(rows, 0, limit);
   Status fetched = fetch_alarm_events(call.cluster(), notices);
   for (Notice& notice : notices)
@@ -117,7 +115,7 @@ Status alert_list(Call& call) {
   std::vector<Cells> table{{"ID", "LEVEL", "WHAT", "SITE", "STATE", "BEGAN", "LASTED", "DETAIL", "CLASS"}};
   for (const Notice& notice : notices) {
     if (call.has("json")) TRY(print_json([&](Document& out) { describe(out, notice); }));
-    table.push_back(notice_cells(notice, snapshot->at_ms));
+    table.push_back(notice_cells(notice, snapshot.at_ms));
   }
   if (!call.has("json")) print_table(std::move(table));
   if (std::ssize(rows) > limit)
@@ -125,10 +123,10 @@ Status alert_list(Call& call) {
                      count_text(std::ssize(rows))));
   if (!fetched) tell("edgelog: some devices and values are missing: " + fetched.error().what);
   if (!fetched && fetched.error().code == Code::timeout) call.exit_code = 1;
-  if (snapshot->watch.paused) return Error{Code::io, fmt::format("this list is old, because {}", paused_watch_text)};
-  if (!snapshot->watch.stopped(snapshot->at_ms)) return Ok{};
+  if (snapshot.watch.paused) return Error{Code::io, fmt::format("this list is old, because {}", paused_watch_text)};
+  if (!snapshot.watch.stopped(snapshot.at_ms)) return Ok{};
   return Error{Code::io, fmt::format("this list is {} old, because `edgelog watch` has stopped",
-                                     duration_text(snapshot->at_ms - snapshot->watch.written_ms))};
+                                     duration_text(snapshot.at_ms - snapshot.watch.written_ms))};
 }
 
 Status await_effect(Call& call, const std::set<std::string>& ids) {
@@ -139,10 +137,9 @@ Status await_effect(Call& call, const std::set<std::string>& ids) {
                 [](const std::string&, std::int64_t) { return true; });
   for (const Instant end = io::boottime_now() + seconds(30); io::boottime_now() < end;
        call.cluster().pause(milliseconds(200))) {
-    const auto snapshot = survey.take();
-    TRY(snapshot);
-    if (snapshot->unreadable.empty() && std::ranges::none_of(snapshot->alarms, is_chosen)) return Ok{};
-    if (snapshot->watch.paused)
+    const auto snapshot = TAKE(survey.take());
+    if (snapshot.unreadable.empty() && std::ranges::none_of(snapshot.alarms, is_chosen)) return Ok{};
+    if (snapshot.watch.paused)
       return Error{Code::io, fmt::format("the acknowledgement is stored, but {}", paused_watch_text)};
     show_progress("Waiting for edgelog watch");
   }
@@ -178,12 +175,11 @@ Status alert_ack(Call& call) {
   const bool takes = call.has("take");
   if (takes && call.has("force"))
     return Error{Code::invalid, "expected either --take, which leaves a state open, or --force, which ends it"};
-  const auto snapshot = survey_alerts(call, true);
-  TRY(snapshot);
-  const std::string name = present_name(*snapshot, call.words[0]);
+  const auto snapshot = TAKE(survey_alerts(call, true));
+  const std::string name = present_name(snapshot, call.words[0]);
   std::set<std::string> ids, sites;
   std::int64_t still_on = 0;
-  for (const auto& alarm : snapshot->alarms) {
+  for (const auto& alarm : snapshot.alarms) {
     if (alarm->cause != name && alarm->site != name && alarm->subject != name &&
         alarm->alarm.key_hash != alarm_key_hash(name) && alarm->alarm.source_hash() != alarm_key_hash(name))
       continue;
@@ -200,10 +196,9 @@ Status alert_ack(Call& call) {
   call.concerned_sites.assign(sites.begin(), sites.end());
   TRY(acknowledge_alarms(call, ids));
   const bool may_name_losses = !takes && (ids.empty() || sites.contains(name));
-  const auto losses = may_name_losses ? acknowledge_losses(call, name) : Result<std::int64_t>(0);
-  TRY(losses);
-  if (ids.empty() && *losses == 0 && still_on > 0) return Error{Code::locked, left};
-  if (ids.empty() && *losses == 0)
+  const auto losses = TAKE(may_name_losses ? acknowledge_losses(call, name) : Result<std::int64_t>(0));
+  if (ids.empty() && losses == 0 && still_on > 0) return Error{Code::locked, left};
+  if (ids.empty() && losses == 0)
     return Error{
         Code::not_found,
         fmt::format(
@@ -216,9 +211,9 @@ Status alert_ack(Call& call) {
         "quiet.");
   std::vector<std::string> parts;
   if (!ids.empty()) parts.push_back(plural(std::ssize(ids), "alarm"));
-  if (*losses > 0) parts.push_back(plural(*losses, "cause") + " of losses");
+  if (losses > 0) parts.push_back(plural(losses, "cause") + " of losses");
   return call.done((takes ? "Took " : "Acknowledged ") + joined(parts),
-                   {{"alarms", std::ssize(ids)}, {"still_on", still_on}, {"losses", *losses}});
+                   {{"alarms", std::ssize(ids)}, {"still_on", still_on}, {"losses", losses}});
 }
 
 // Takes the field or the title of a kind. Other texts are the title of a query's alarm or the field of a limit.
@@ -270,12 +265,11 @@ Status alert_mute(Call& call) {
     return Error{Code::invalid, fmt::format("--for: expected 1s to 30d, such as 4h, got \"{}\"", call.text("for"))};
   if (call.text("why").empty() || call.text("why").size() > why_bytes_max)
     return Error{Code::invalid, "--why: expected a reason of up to 200 bytes, which others see in `edgelog status`"};
-  const auto snapshot = survey_alerts(call, false);
-  TRY(snapshot);
+  const auto snapshot = TAKE(survey_alerts(call, false));
   Mute mute{"", call.text("why"), author_name(), io::wall_now().value() + to_millis(*time), call.has("alarms")};
   if (call.has("alarm")) {
-    TRY(aim_at_device(call, *snapshot, mute));
-  } else if (const auto site = site_named(*snapshot, call.words[0])) {
+    TRY(aim_at_device(call, snapshot, mute));
+  } else if (const auto site = site_named(snapshot, call.words[0])) {
     mute.site = *site;
   } else if (call.words[0].find('/') != std::string::npos) {
     return Error{Code::not_found, site.error().what + ". A device needs --alarm KIND, such as --alarm tamper"};
@@ -300,16 +294,15 @@ Status alert_mute(Call& call) {
 
 // It also ends what caretakers have muted.
 Status alert_unmute(Call& call) {
-  const auto snapshot = survey_alerts(call, false);
-  TRY(snapshot);
+  const auto snapshot = TAKE(survey_alerts(call, false));
   const Agent* agent =
-      find_named(snapshot->buildings, call.words[0]) ? nullptr : find_named(snapshot->agents, call.words[0]);
+      find_named(snapshot.buildings, call.words[0]) ? nullptr : find_named(snapshot.agents, call.words[0]);
   const std::string& name = agent ? agent->site() : call.words[0];
   const std::string title = alarm_title_of(call.text("alarm"));
   TableWriter writer(call.cluster(), alerts_topic);
   std::int64_t ended = 0;
   std::set<std::string> left;
-  for (const Mute& mute : snapshot->mutes) {
+  for (const Mute& mute : snapshot.mutes) {
     if (mute.site != name && std::ranges::count(mute.keys, alarm_key_hash(name)) == 0) continue;
     if (mute.alarm == title) {
       writer.put(mute_key(mute), std::nullopt);

@@ -96,15 +96,14 @@ Status enable_audit(Call& call) {
   for (const char* flag : {"user", "topic", "site", "action", "from", "to", "csv"})
     if (call.has(flag)) return Error{Code::invalid, fmt::format("--enable cannot be combined with --{}", flag)};
   TRY(call.await_cluster());
-  const auto changed = enable_trail(call.cluster());
-  if (!changed) return changed.error();
+  const auto changed = TAKE(enable_trail(call.cluster()));
   // `edgelog setup` runs this command after each upgrade, as an administrator.
   const auto marked = mark_old_viewers(call.cluster());
   if (!marked)
     return Error{marked.error().code, fmt::format("the audit trail is enabled, but the viewers from 0.5 cannot be "
                                                   "marked as upgraded: {}; repeat this command",
                                                   marked.error().what)};
-  const std::int64_t users = *changed + *marked;
+  const std::int64_t users = changed + *marked;
   return call.done(fmt::format("The audit trail is enabled; the rights of {} changed", plural(users, "user")),
                    {{"users", users}});
 }
@@ -113,21 +112,19 @@ Status enable_audit(Call& call) {
 
 Status audit_command(Call& call) {
   if (call.has("enable")) return enable_audit(call);
-  const auto query = trail_query_of(call);
-  if (!query) return query.error();
+  const auto query = TAKE(trail_query_of(call));
   TRY(call.connect());
-  const auto erasures = trail_erasures(call.cluster());
-  if (!erasures) return erasures.error();
+  const auto erasures = TAKE(trail_erasures(call.cluster()));
 
   TrailPrinter printer(call);
   std::set<std::string> printed;
-  for (const TrailRow& row : *erasures) {
+  for (const TrailRow& row : erasures) {
     tell(printable(
         fmt::format("edgelog: entries may be missing: on {}, {} {}", local_time_text(row.time_ms), row.user,
                     row.action == "delete-topic" ? "deleted the trail" : "changed the trail: " + row.detail)));
-    if (query->matches(row) && printed.insert(row.id).second) printer.print(row);
+    if (query.matches(row) && printed.insert(row.id).second) printer.print(row);
   }
-  TRY(read_trail(call.cluster(), *query, [&](const TrailRow& row) {
+  TRY(read_trail(call.cluster(), query, [&](const TrailRow& row) {
     if (!printed.contains(row.id)) printer.print(row);
   }));
   printer.finish();

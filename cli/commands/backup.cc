@@ -117,15 +117,14 @@ class BackupRun {
     if (joins_series() && !is_beside_log_) TRY(make_room(std::min(cut_.bytes(), backup::size_of(series_.last_good()))));
     archive.before_writing(std::bind_front(&BackupRun::make_room, this));
     TRY(archive.add(heading_));
-    const auto folders = backup::add_server_files(root_, archive);
-    TRY(folders);
+    const auto folders = TAKE(backup::add_server_files(root_, archive));
     TRY(cut_.copy(archive,
                   [&](const std::string& name) { progress_("Copying " + name, archive.log_bytes(), cut_.bytes()); }));
     choose_name(archive);
     TRY(archive.finish());
     if (joins_series()) TRY(series_.keep(to_.kept, archive.path()));
     TRY(give_way());
-    text_ = contents_text(to_, *folders) + omissions_text(cut_);
+    text_ = contents_text(to_, folders) + omissions_text(cut_);
     return Ok{};
   }
 
@@ -243,10 +242,9 @@ std::string room_text(const std::vector<std::string>& deleted) {
 Status only_make_room(Call& call, const backup::Path& root, const Result<backup::Destination>& to) {
   TRY(to);
   TRY(call.await_cluster());
-  const auto deleted = make_room_for_log(root, *to, call.cluster());
-  TRY(deleted);
+  const auto deleted = TAKE(make_room_for_log(root, *to, call.cluster()));
   if (call.words.empty()) call.words.push_back(to->target);
-  return call.done(room_text(*deleted), {{"deleted", std::ssize(*deleted)}});
+  return call.done(room_text(deleted), {{"deleted", std::ssize(deleted)}});
 }
 
 // A mistake on this machine is named even while the log is down.
@@ -255,17 +253,15 @@ Status attempt_backup(Call& call, const backup::Path& root, const backup::Destin
   if (call.words.empty()) call.words.push_back(to.target);
   TRY(backup::check_mounted(root, to.folder()));
   if (connected) {
-    const auto deleted = make_room_for_log(root, to, call.cluster());
-    TRY(deleted);
-    if (!deleted->empty()) tell(room_text(*deleted));
+    const auto deleted = TAKE(make_room_for_log(root, to, call.cluster()));
+    if (!deleted.empty()) tell(room_text(deleted));
   }
   backup::ArchiveWriter archive(to.is_series() ? to.target / "edgelog-backup" : to.target);
   TRY(archive.begin(to.recipients));
   TRY(connected);
   backup::Cut cut(call.cluster());
-  const auto heading = cut.take();
-  TRY(heading);
-  return BackupRun(root, to, cut, *heading).run(call, archive, outcome);
+  const auto heading = TAKE(cut.take());
+  return BackupRun(root, to, cut, heading).run(call, archive, outcome);
 }
 
 // A rehearsal may have the real server's folder mounted, and would replace its backups one by one.
@@ -289,20 +285,19 @@ Status check_own_brokers(Cluster& cluster) {
 }  // namespace
 
 Status backup_command(Call& call) {
-  const auto root = folder_flag(call, "root", "/");
-  TRY(root);
-  if (!io::file_exists(*root)) return Error{Code::invalid, "--root: there is no folder " + root->string()};
-  const auto to = backup_destination(call, *root);
-  if (call.words.empty() || (to && to->kind == backup::Destination::Kind::nightly_series)) TRY(check_nightly(*root));
-  if (call.has("make-room")) return only_make_room(call, *root, to);
+  const auto root = TAKE(folder_flag(call, "root", "/"));
+  if (!io::file_exists(root)) return Error{Code::invalid, "--root: there is no folder " + root.string()};
+  const auto to = backup_destination(call, root);
+  if (call.words.empty() || (to && to->kind == backup::Destination::Kind::nightly_series)) TRY(check_nightly(root));
+  if (call.has("make-room")) return only_make_room(call, root, to);
   const auto period = config::parse_duration(call.text("every", "1d"));
   if (!period) return Error{Code::invalid, "--every: " + period.error().what};
   BackupOutcome outcome{{.period_ms = to_millis(*period)}};
-  if (backup::has_nightly_backups(*root)) outcome.schedule = BackupOutcome::Schedule::nightly;
+  if (backup::has_nightly_backups(root)) outcome.schedule = BackupOutcome::Schedule::nightly;
   if (call.has("every")) outcome.schedule = BackupOutcome::Schedule::stated;
   const Status connected = call.await_cluster();
   if (connected) TRY(check_own_brokers(call.cluster()));
-  Status written = to ? attempt_backup(call, *root, *to, connected, outcome) : to.error();
+  Status written = to ? attempt_backup(call, root, *to, connected, outcome) : to.error();
   if (!connected || (!written && written.error().code == Code::unsupported)) return written;
   if (!written) outcome.backups.failure = written.error().what;
   outcome.backups.failed_ms = io::wall_now().value();

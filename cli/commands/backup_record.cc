@@ -31,10 +31,9 @@ std::string server_prefix(const Cluster& cluster) {
 Result<bool> has_other_server_failed(Cluster& cluster, std::int64_t now_ms) {
   constexpr std::int64_t next_attempt_ms = std::int64_t{36} * 3'600'000;
   if (cluster.brokers().size() <= 1) return false;
-  const auto recorded = recorded_backups(cluster);
-  TRY(recorded);
-  return recorded->failure.starts_with("on the server ") && !recorded->failure.starts_with(server_prefix(cluster)) &&
-         now_ms - recorded->failed_ms < next_attempt_ms;
+  const auto recorded = TAKE(recorded_backups(cluster));
+  return recorded.failure.starts_with("on the server ") && !recorded.failure.starts_with(server_prefix(cluster)) &&
+         now_ms - recorded.failed_ms < next_attempt_ms;
 }
 
 }  // namespace
@@ -42,14 +41,12 @@ Result<bool> has_other_server_failed(Cluster& cluster, std::int64_t now_ms) {
 Status record_backup(Cluster& cluster, BackupOutcome outcome) {
   Backups& backups = outcome.backups;
   if (outcome.schedule == BackupOutcome::Schedule::unknown && backups.newest_ms >= 0) {
-    const auto earlier = recorded_backups(cluster);
-    TRY(earlier);
-    backups.unscheduled_since_ms = earlier->unscheduled_since_after(backups.newest_ms);
+    const auto earlier = TAKE(recorded_backups(cluster));
+    backups.unscheduled_since_ms = earlier.unscheduled_since_after(backups.newest_ms);
   }
   backups.beside_log = outcome.beside_log.value_or("");
   if (!backups.failure.empty()) backups.failure.insert(0, server_prefix(cluster));
-  const auto keeps_failure = has_other_server_failed(cluster, backups.failed_ms);
-  TRY(keeps_failure);
+  const auto keeps_failure = TAKE(has_other_server_failed(cluster, backups.failed_ms));
   TRY(ensure_table(cluster, std::string(fleet::sites_topic)));
   TableWriter table(cluster, std::string(fleet::sites_topic));
   const auto put = [&](std::string_view key) { table.put(std::string(key), backups.encode(key)); };
@@ -58,7 +55,7 @@ Status record_backup(Cluster& cluster, BackupOutcome outcome) {
   if (outcome.beside_log) put(Backups::beside_log_key);
   if (!backups.failure.empty())
     put(Backups::failure_key);
-  else if (!*keeps_failure)
+  else if (!keeps_failure)
     table.put(std::string(Backups::failure_key), std::nullopt);
   return table.flush();
 }

@@ -73,9 +73,8 @@ Status await_removal(Cluster& cluster, const std::vector<NodeId>& leavers) {
     std::map<NodeId, std::string> members;
     const Status asked = cluster.retrying([&]() -> Status {
       TRY(cluster.refresh());
-      auto told = memberships(cluster);
-      if (!told) return told.error();
-      members = std::move(*told);
+      auto told = TAKE(memberships(cluster));
+      members = std::move(told);
       return Ok{};
     });
     if (!asked)
@@ -93,10 +92,9 @@ Status await_removal(Cluster& cluster, const std::vector<NodeId>& leavers) {
 }  // namespace
 
 Status broker_list(Call& call) {
-  const auto snapshot = call.survey({.sizes = true});
-  if (!snapshot) return snapshot.error();
+  const auto snapshot = TAKE(call.survey({.sizes = true}));
   std::vector<Cells> table{{"BROKER", "ADDRESS", "STATE", "LEADS", "REPLICAS", "SIZE", "FREE", "FULL IN"}};
-  for (const Node& node : snapshot->nodes) {
+  for (const Node& node : snapshot.nodes) {
     const std::string state = node.membership == "leaving" ? "leaving" : node.online ? "online" : "offline";
     if (call.has("json")) TRY(print_json([&](Document& out) { describe(out, node); }));
     table.push_back({std::to_string(node.id.value()), node.address, label(state), count_text(node.leaders),
@@ -108,38 +106,34 @@ Status broker_list(Call& call) {
 }
 
 Status broker_remove(Call& call) {
-  const auto leavers = named_brokers(call);
-  if (!leavers) return leavers.error();
-  const auto snapshot = call.survey({.sizes = true});
-  if (!snapshot) return snapshot.error();
-  TRY(remove_brokers(call.cluster(), *leavers, true));
+  const auto leavers = TAKE(named_brokers(call));
+  const auto snapshot = TAKE(call.survey({.sizes = true}));
+  TRY(remove_brokers(call.cluster(), leavers, true));
   const auto begins = [&](const Node& node) {
-    return node.membership == "member" && std::ranges::count(*leavers, node.id) > 0;
+    return node.membership == "member" && std::ranges::count(leavers, node.id) > 0;
   };
-  const Drain drain = drain_of(snapshot->nodes, snapshot->topics, *leavers);
-  const bool begun = std::ranges::none_of(snapshot->nodes, begins);
-  if (!begun) TRY(check_space(drain, snapshot->nodes));
-  const auto lakes = LeavingLakes::read(call.cluster(), *leavers);
-  if (!lakes) return lakes.error();
-  const std::string consequence = consequence_text(drain, *leavers) + printable(lakes->losses_text());
+  const Drain drain = drain_of(snapshot.nodes, snapshot.topics, leavers);
+  const bool begun = std::ranges::none_of(snapshot.nodes, begins);
+  if (!begun) TRY(check_space(drain, snapshot.nodes));
+  const auto lakes = TAKE(LeavingLakes::read(call.cluster(), leavers));
+  const std::string consequence = consequence_text(drain, leavers) + printable(lakes.losses_text());
   if (call.has("dry-run")) return call.done(consequence + " Nothing was changed.");
-  if (!begun || !lakes->losses_text().empty()) TRY(call.confirmed(consequence));
-  if (call.has("yes") && !lakes->losses_text().empty()) tell("edgelog: warning:" + printable(lakes->losses_text()));
-  TRY(remove_brokers(call.cluster(), *leavers, false));
-  TRY(await_removal(call.cluster(), *leavers));
-  TRY(lakes->withdraw(call.cluster()));
+  if (!begun || !lakes.losses_text().empty()) TRY(call.confirmed(consequence));
+  if (call.has("yes") && !lakes.losses_text().empty()) tell("edgelog: warning:" + printable(lakes.losses_text()));
+  TRY(remove_brokers(call.cluster(), leavers, false));
+  TRY(await_removal(call.cluster(), leavers));
+  TRY(lakes.withdraw(call.cluster()));
   return call.done(
-      fmt::format("Removed {0}. Next: stop {0}, and shorten `cluster` on the others.", brokers_text(*leavers)),
+      fmt::format("Removed {0}. Next: stop {0}, and shorten `cluster` on the others.", brokers_text(leavers)),
       {{"replicas", drain.replicas}});
 }
 
 Status broker_readmit(Call& call) {
-  const auto nodes = named_brokers(call);
-  if (!nodes) return nodes.error();
+  const auto nodes = TAKE(named_brokers(call));
   TRY(call.connect());
-  TRY(readmit_brokers(call.cluster(), *nodes));
-  TRY(readmit_lakes(call.cluster(), *nodes));
-  return call.done(fmt::format("Readmitted {}. Replicas that have moved stay where they are.", brokers_text(*nodes)));
+  TRY(readmit_brokers(call.cluster(), nodes));
+  TRY(readmit_lakes(call.cluster(), nodes));
+  return call.done(fmt::format("Readmitted {}. Replicas that have moved stay where they are.", brokers_text(nodes)));
 }
 
 }  // namespace edgelog::ops::cli

@@ -26,19 +26,16 @@ Status print_damage(const Call& call, const restore::VerifyReport::Damage& damag
 }  // namespace
 
 Status bucket_verify(Call& call) {
-  const auto root = folder_flag(call, "root", "/");
-  if (!root) return root.error();
+  const auto root = TAKE(folder_flag(call, "root", "/"));
   backup::RemoteFlags flags = remote_flags(call);
   if (!call.words.empty()) flags["url"] = call.words[0];
-  const auto remote = backup::remote_settings(flags, *root, {});
-  if (!remote) return remote.error();
-  if (remote->settings.url.empty())
+  const auto remote = TAKE(backup::remote_settings(flags, root, {}));
+  if (remote.settings.url.empty())
     return Error{Code::invalid, "name a bucket, or run this with sudo on a server whose broker.toml has [remote]"};
-  const auto opened = bucket::open(remote->settings);
-  if (!opened) return opened.error();
+  const auto opened = TAKE(bucket::open(remote.settings));
   ByteProgress progress;
   const auto report =
-      restore::verify({**opened, Prng(0)}, call.text("generation"),
+      restore::verify({*opened, Prng(0)}, call.text("generation"),
                       [&progress](std::int64_t bytes, std::int64_t total) { progress("Reading", bytes, total); });
   if (!report) return report.error();
   std::int64_t damaged = 0;

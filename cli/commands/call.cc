@@ -65,12 +65,11 @@ Status Call::connect(const std::string& topic) {
   if (!timeout || *timeout < milliseconds(100) || *timeout > seconds(3600))
     return Error{Code::invalid, fmt::format("--timeout: expected 100ms to 1h, got \"{}\"", text("timeout"))};
   const ClusterSettings settings{text("brokers"), *timeout, text("kafka-config"), true};
-  auto options = cluster_options(settings);
-  if (!options) return options.error();
-  options->bulk = bulk;
-  options->warn = [](const std::string& line) { tell("edgelog: " + line); };
-  for (const std::string& warning : options->security.warnings) tell("edgelog: " + warning);
-  cluster_ = std::make_unique<Cluster>(*options);
+  auto options = TAKE(cluster_options(settings));
+  options.bulk = bulk;
+  options.warn = [](const std::string& line) { tell("edgelog: " + line); };
+  for (const std::string& warning : options.security.warnings) tell("edgelog: " + warning);
+  cluster_ = std::make_unique<Cluster>(options);
   if (const Status reached = cluster_->refresh(topic); !reached)
     return Error{Code::io, fmt::format("{} ({})", reached.error().what, connection_advice(settings))};
   if (!topic.empty()) TRY(cluster_->topic(topic));

@@ -129,12 +129,11 @@ Status dispatch(int argc, const char* const* argv, Call& call) {
     const auto asks_for_help = [](const std::string& word) { return word == "--help" || word == "-h"; };
     return std::ranges::any_of(typed, asks_for_help) ? show_help(*first) : run_program(*first, std::move(typed), call);
   }
-  const auto parsed = parse_arguments(argc, argv, call);
-  if (!parsed) return parsed.error();
-  if (parsed->version) return call.done("edgelog " EDGELOG_VERSION);
+  const auto parsed = TAKE(parse_arguments(argc, argv, call));
+  if (parsed.version) return call.done("edgelog " EDGELOG_VERSION);
   const bool help_word = !call.words.empty() && call.words[0] == "help";
   while (!call.words.empty() && call.words[0] == "help") call.words.erase(call.words.begin());
-  const bool help = parsed->help || help_word || call.words.empty();
+  const bool help = parsed.help || help_word || call.words.empty();
   const Command* command = take_command(call.words);
   if (help && command) return show_help(*command);
   if (help) return call.words.empty() ? print_overview() : print_family(call.words[0]);

@@ -43,12 +43,11 @@ Status check_fit_for_commands(std::int64_t partitions, const SettingChanges& set
 
 // Gateways forward nothing without the register of sites, which says who may take a site's commands.
 Status declare_with_register(Call& call, const std::string& topic, Duration wait) {
-  const auto all = call.survey({.fleet = true, .losses = false});
-  TRY(all);
-  if (!all->site_register) return Error{Code::io, "the record of the agents' sites cannot be read"};
-  if (all->site_register->is_lost())
+  const auto all = TAKE(call.survey({.fleet = true, .losses = false}));
+  if (!all.site_register) return Error{Code::io, "the record of the agents' sites cannot be read"};
+  if (all.site_register->is_lost())
     return Error{Code::io, "the record of the agents' sites is lost; see `edgelog site rebuild --dry-run`"};
-  TRY(store_sites(call.cluster(), *all->site_register));
+  TRY(store_sites(call.cluster(), *all.site_register));
   return declare_for_commands(call.cluster(), topic, wait);
 }
 
@@ -87,9 +86,8 @@ Consequences consequences_of_declaring(Cluster& cluster, const std::string& name
 }  // namespace
 
 Status create_command_topic(Call& call, const NewTopic& wanted) {
-  const auto wait = wanted_wait(call);
-  if (!wait) return wait.error();
-  TRY(check_fit_for_commands(wanted.partitions, wanted.settings, *wait));
+  const auto wait = TAKE(wanted_wait(call));
+  TRY(check_fit_for_commands(wanted.partitions, wanted.settings, wait));
   TRY(call.connect());
   NewTopic topic = durable_topic(call.cluster(), wanted.name, wanted.replicas);
   for (const auto& [name, value] : wanted.settings) topic.settings[name] = value;
@@ -102,10 +100,10 @@ Status create_command_topic(Call& call, const NewTopic& wanted) {
     return Error{Code::exists,
                  fmt::format("topic {} exists, and is not for commands; {} declares it", topic.name, remedy)};
   if (!created) return call.has("if-absent") ? call.done("Topic " + topic.name + " exists") : created;
-  if (const Status declared = declare_with_register(call, topic.name, *wait); !declared)
+  if (const Status declared = declare_with_register(call, topic.name, wait); !declared)
     return Error{Code::io, fmt::format("topic {} was created, but is not for commands yet: {}. Run {}", topic.name,
                                        declared.error().what, remedy)};
-  return tell_declared(call, "Created", *wait);
+  return tell_declared(call, "Created", wait);
 }
 
 Status set_commands(Call& call) {
@@ -116,19 +114,16 @@ Status set_commands(Call& call) {
   const Result<Duration> wait = ends ? Result<Duration>(Duration{0}) : wanted_wait(call);
   if (!wait) return wait.error();
   TRY(call.connect());
-  const auto declaration = read_declaration(call.cluster(), name);
-  if (!declaration) return declaration.error();
-  if (ends && declaration->has_value()) return end_commands(call, name, true);
-  const auto topic = call.cluster().topic(name);
-  if (!topic) return topic.error();
+  const auto declaration = TAKE(read_declaration(call.cluster(), name));
+  if (ends && declaration.has_value()) return end_commands(call, name, true);
+  const auto topic = TAKE(call.cluster().topic(name));
   if (ends) return end_commands(call, name, false);
 
-  const auto settings = topic_settings(call.cluster(), name);
-  if (!settings) return settings.error();
+  const auto settings = TAKE(topic_settings(call.cluster(), name));
   SettingChanges present;
-  for (const TopicSetting& setting : *settings) present[setting.name] = setting.value;
-  TRY(check_fit_for_commands(std::ssize(topic->partitions), present, *wait));
-  const bool declared = *declaration && holds(**declaration, call.cluster(), name);
+  for (const TopicSetting& setting : settings) present[setting.name] = setting.value;
+  TRY(check_fit_for_commands(std::ssize(topic.partitions), present, *wait));
+  const bool declared = declaration && holds(*declaration, call.cluster(), name);
   const auto agreed = (declared ? Consequences() : consequences_of_declaring(call.cluster(), name)).agreed(call, name);
   if (!agreed || !*agreed) return agreed ? Status(Ok{}) : agreed.error();
   TRY(change_settings(call.cluster(), name, {{ahead_setting, ahead_limit()}}));

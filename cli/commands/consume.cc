@@ -97,9 +97,8 @@ Status Consumption::reach_back() {
   if (from_ms_ == at_end || (from_ms_ == at_start && search_.filter.to_ms == INT64_MAX)) return Ok{};
   look_back_.widen(ranges_, partition_, std::max<std::int64_t>(offset_, 0));
   TRY(look_back_.open(call_.cluster(), search_, ranges_));
-  const auto note = accept_missing(look_back_.missing(), call_.has("partial"));
-  TRY(note);
-  if (!note->empty()) tell("edgelog: " + *note);
+  const auto note = TAKE(accept_missing(look_back_.missing(), call_.has("partial")));
+  if (!note.empty()) tell("edgelog: " + note);
   return Ok{};
 }
 
@@ -147,10 +146,9 @@ Status Consumption::begin_sheet() {
   TRY(learn_columns(search_, ranges_, max_));
   if (call_.has("follow")) {
     constexpr std::int64_t recent_offsets = 10'000;  // they show the columns of the events to come
-    auto recent = ranges_since(call_.cluster(), search_.topic, at_start, partition_);
-    if (!recent) return recent.error();
-    for (Range& range : *recent) range.from = std::max(range.from, range.to - recent_offsets);
-    TRY(learn_columns({search_.topic, {search_.filter.key}}, *recent, INT64_MAX));
+    auto recent = TAKE(ranges_since(call_.cluster(), search_.topic, at_start, partition_));
+    for (Range& range : recent) range.from = std::max(range.from, range.to - recent_offsets);
+    TRY(learn_columns({search_.topic, {search_.filter.key}}, recent, INT64_MAX));
   }
   sheet_->write_header(rows_);
   print_rows(csv::byte_order_mark);
@@ -179,11 +177,10 @@ Status Consumption::print_ranges() {
 
 Status Consumption::extend_ranges() {
   TRY(call_.cluster().refresh());
-  const auto ends = offsets_at(call_.cluster(), search_.topic, at_end);
-  if (!ends) return ends.error();
-  for (std::size_t i = 0; i < ends->size(); ++i) {
+  const auto ends = TAKE(offsets_at(call_.cluster(), search_.topic, at_end));
+  for (std::size_t i = 0; i < ends.size(); ++i) {
     if (i == ranges_.size()) ranges_.push_back({PartitionIndex{static_cast<std::int32_t>(i)}});
-    if (partition_ < 0 || partition_ == ranges_[i].partition.value()) ranges_[i].to = (*ends)[i];
+    if (partition_ < 0 || partition_ == ranges_[i].partition.value()) ranges_[i].to = ends[i];
   }
   return Ok{};
 }
@@ -248,9 +245,8 @@ Status Consumption::run() {
   TRY(read_flags());
   call_.bulk = true;
   TRY(call_.connect(search_.topic));
-  const auto ranges = ranges_since(call_.cluster(), search_.topic, from_ms_, partition_);
-  if (!ranges) return ranges.error();
-  ranges_ = *ranges;
+  const auto ranges = TAKE(ranges_since(call_.cluster(), search_.topic, from_ms_, partition_));
+  ranges_ = ranges;
   for (Range& range : ranges_) range.from = std::max(range.from, offset_);
   TRY(reach_back());
   if (last_ > 0) TRY(rewind_to_last());

@@ -72,10 +72,9 @@ Result<std::vector<DeletedHistory>> histories_named(Call& call) {
   const std::string& name = call.words[0];
   if (!uplink::valid_topic(name)) return Error{Code::invalid, fmt::format("expected a topic's name, got \"{}\"", name)};
   TRY(call.connect());
-  auto histories = deleted_histories(call.cluster(), name);
-  if (!histories) return histories.error();
-  if (call.has("id")) std::erase_if(histories->rows, [&call](const auto& row) { return row.id != call.text("id"); });
-  return std::move(histories->rows);
+  auto histories = TAKE(deleted_histories(call.cluster(), name));
+  if (call.has("id")) std::erase_if(histories.rows, [&call](const auto& row) { return row.id != call.text("id"); });
+  return std::move(histories.rows);
 }
 
 Error no_deleted_history(const Call& call) {
@@ -169,11 +168,10 @@ void announce_if_erased(Cluster& cluster, const std::string& topic, WallMillis d
 
 Status topic_list_deleted(Call& call) {
   TRY(call.connect());
-  const auto histories = deleted_histories(call.cluster());
-  if (!histories) return histories.error();
+  const auto histories = TAKE(deleted_histories(call.cluster()));
   std::vector<Cells> table;
   if (!call.has("names")) table.push_back({"TOPIC", "ID", "CAUSE", "EVENTS", "SINCE", "SET ASIDE", "KEPT UNTIL"});
-  for (const DeletedHistory& row : histories->rows) {
+  for (const DeletedHistory& row : histories.rows) {
     if (!row.is_listed() || row.topic.find(call.text("text")) == std::string::npos) continue;
     if (call.has("json"))
       TRY(print_json([&row](Document& out) {
@@ -192,7 +190,7 @@ Status topic_list_deleted(Call& call) {
                                 row.until_ms == 0 ? "being erased" : second_text(row.until_ms)});
   }
   if (!call.has("json")) print_table(std::move(table));
-  if (histories->is_cut)
+  if (histories.is_cut)
     tell("edgelog: the list may be incomplete; `edgelog topic undelete NAME --dry-run` finds any topic");
   return Ok{};
 }
@@ -204,16 +202,15 @@ Status topic_undelete(Call& call) {
                  fmt::format("--as: expected a name of 1 to 249 letters, digits and . _ -, got \"{}\"", name)};
   if (name != call.words[0] && name.starts_with("edgelog."))
     return Error{Code::invalid, "--as: names that begin with `edgelog.` are for edgelog's own topics"};
-  auto histories = histories_named(call);
-  if (!histories) return histories.error();
-  std::erase_if(*histories, [](const DeletedHistory& row) { return !row.is_listed() || row.until_ms == 0; });
-  if (histories->empty()) return no_deleted_history(call);
-  if (histories->size() > 1) {
+  auto histories = TAKE(histories_named(call));
+  std::erase_if(histories, [](const DeletedHistory& row) { return !row.is_listed() || row.until_ms == 0; });
+  if (histories.empty()) return no_deleted_history(call);
+  if (histories.size() > 1) {
     std::string choices;
-    for (const DeletedHistory& row : *histories) choices += (choices.empty() ? "" : "; ") + history_text(row);
+    for (const DeletedHistory& row : histories) choices += (choices.empty() ? "" : "; ") + history_text(row);
     return Error{Code::invalid, "choose with --id: " + choices};
   }
-  const DeletedHistory& history = histories->front();
+  const DeletedHistory& history = histories.front();
   if (find_named(call.cluster().topics(), name) != nullptr)
     return Error{Code::exists, fmt::format("topic {} exists; give the deleted one another name with --as", name)};
   const std::string advice =
@@ -244,12 +241,11 @@ Status topic_undelete(Call& call) {
 
 Status topic_purge(Call& call) {
   const std::string& name = call.words[0];
-  const auto histories = histories_named(call);
-  if (!histories) return histories.error();
-  if (histories->empty()) return no_deleted_history(call);
+  const auto histories = TAKE(histories_named(call));
+  if (histories.empty()) return no_deleted_history(call);
   std::vector<std::string> ids, rows;
   std::int64_t events = 0;
-  for (const DeletedHistory& row : *histories) {
+  for (const DeletedHistory& row : histories) {
     ids.push_back(row.id);
     events += row.events;
     rows.push_back(row.events > 0 ? history_text(row) : row.id + ": what is needed to undo a take-over");
@@ -262,7 +258,7 @@ Status topic_purge(Call& call) {
   if (!agreed || !*agreed) return agreed ? Status(Ok{}) : agreed.error();
   // This comes first, because sites may send again as soon as the name is free.
   std::int64_t deleted_ms = -1;
-  for (const DeletedHistory& row : *histories)
+  for (const DeletedHistory& row : histories)
     if (row.cause == "deleted") deleted_ms = std::max(deleted_ms, row.deleted_ms);
   if (deleted_ms >= 0) announce_erasure(call.cluster(), name, deleted_ms);
   TRY(purge_histories(call.cluster(), ids, show_waiting));

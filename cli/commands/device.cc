@@ -83,19 +83,18 @@ Status device_list(Call& call) {
                     call.text("site")};
   Registry registry;
   if (const auto tried = list(registry, {}, query); !tried) return Error{Code::invalid, "--" + tried.error().what};
-  const auto snapshot = call.survey({.fleet = true, .losses = false});
-  if (!snapshot) return snapshot.error();
-  query.alarms = &snapshot->alarms;
+  const auto snapshot = TAKE(call.survey({.fleet = true, .losses = false}));
+  query.alarms = &snapshot.alarms;
   TRY(read_devices(call, query.site.empty() ? "" : query.site + '/', registry));
-  if (!query.site.empty() && !registry.sites().contains(query.site) && !presence_of(*snapshot).contains(query.site))
+  if (!query.site.empty() && !registry.sites().contains(query.site) && !presence_of(snapshot).contains(query.site))
     return Error{Code::not_found, fmt::format("there is no site \"{}\"; `edgelog agent list` shows all", query.site)};
   if (detectors && !call.has("json") && !call.has("names"))
-    print_detectors(call, registry, *snapshot, query);
+    print_detectors(call, registry, snapshot, query);
   else
-    TRY(print_devices(call, registry, *snapshot, *list(registry, snapshot->sites, query)));
-  if (!snapshot->watch.stopped(snapshot->at_ms)) return Ok{};
+    TRY(print_devices(call, registry, snapshot, *list(registry, snapshot.sites, query)));
+  if (!snapshot.watch.stopped(snapshot.at_ms)) return Ok{};
   return Error{Code::io, fmt::format("this list is {} old, because `edgelog watch` has stopped",
-                                     duration_text(snapshot->at_ms - snapshot->watch.written_ms))};
+                                     duration_text(snapshot.at_ms - snapshot.watch.written_ms))};
 }
 
 Status device_set(Call& call) {
@@ -120,19 +119,18 @@ Status device_set(Call& call) {
     return Error{Code::invalid,
                  fmt::format("--interval: expected 1s to 366d, such as 10m, got \"{}\"", call.text("interval"))};
   const std::int64_t interval_ms = call.has("exempt") ? Site::exempt : to_millis(*interval);
-  const auto devices = choose_devices(call, call.words[0]);
-  TRY(devices);
+  const auto devices = TAKE(choose_devices(call, call.words[0]));
   TableWriter writer(call.cluster(), devices_topic);
-  for (const ChosenDevice& device : *devices)
+  for (const ChosenDevice& device : devices)
     writer.put(std::string(interval_prefix) + device.name,
                call.has("learn") ? std::nullopt : std::optional(interval_row(device.site, interval_ms)));
   TRY(writer.flush());
   const std::string subject =
-      devices->size() == 1 ? devices->front().name : "Each of " + plural(std::ssize(*devices), "device");
+      devices.size() == 1 ? devices.front().name : "Each of " + plural(std::ssize(devices), "device");
   const std::string outcome = call.has("learn")    ? "goes by its own rhythm"
                               : call.has("exempt") ? "is never called silent"
                                                    : "is silent after " + duration_text(3 * interval_ms);
-  return call.done(subject + ' ' + outcome, {{"devices", std::ssize(*devices)}});
+  return call.done(subject + ' ' + outcome, {{"devices", std::ssize(devices)}});
 }
 
 Notices open_alarms_of(const std::vector<ChosenDevice>& devices, const Snapshot& snapshot) {
@@ -174,25 +172,23 @@ void tell_rules_left(const std::vector<ChosenDevice>& devices) {
 }
 
 Status device_forget(Call& call) {
-  const auto devices = choose_devices(call, call.words[0]);
-  TRY(devices);
-  const bool one_key = devices->front().name != call.words[0] && !call.words[0].ends_with('/');
-  const std::string count = one_key ? "1 key of " + devices->front().name : plural(std::ssize(*devices), "device");
-  const auto snapshot = call.survey({.fleet = true, .losses = false});
-  TRY(snapshot);
-  const Notices alarms = open_alarms_of(*devices, *snapshot);
-  tell_rules_left(*devices);
+  const auto devices = TAKE(choose_devices(call, call.words[0]));
+  const bool one_key = devices.front().name != call.words[0] && !call.words[0].ends_with('/');
+  const std::string count = one_key ? "1 key of " + devices.front().name : plural(std::ssize(devices), "device");
+  const auto snapshot = TAKE(call.survey({.fleet = true, .losses = false}));
+  const Notices alarms = open_alarms_of(devices, snapshot);
+  tell_rules_left(devices);
   TRY(call.confirmed(fmt::format("This forgets {}{}. One that sends again is listed again. Events stay.", count,
                                  ending_text(alarms, "ends"))));
   TRY(end_forgotten_alarms(call, alarms));
   TableWriter writer(call.cluster(), devices_topic);
-  for (const ChosenDevice& device : *devices) {
+  for (const ChosenDevice& device : devices) {
     for (const std::string& key : device.keys) writer.put(key, std::nullopt);
     if (device.has_interval) writer.put(std::string(interval_prefix) + device.name, std::nullopt);
     if (!one_key) writer.put(std::string(name_prefix) + device.name, std::nullopt);
   }
   TRY(writer.flush());
-  return call.done("Forgot " + count + ending_text(alarms, "ended"), {{"devices", std::ssize(*devices)}});
+  return call.done("Forgot " + count + ending_text(alarms, "ended"), {{"devices", std::ssize(devices)}});
 }
 
 // main() takes these two before the table is asked, unless a flag comes first.

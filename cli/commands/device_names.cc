@@ -91,20 +91,18 @@ Status report_unlisted(const std::map<std::string, NameSheetRow>& rows) {
 }  // namespace
 
 Status set_names_from_file(Call& call) {
-  auto rows = read_name_sheet(call.text("file"), call.text("encoding"));
-  TRY(rows);
+  auto rows = TAKE(read_name_sheet(call.text("file"), call.text("encoding")));
   TRY(call.connect());
   Registry registry;
   TRY(read_devices(call, "", registry));
-  const std::vector<NameChange> changes = changes_by_rows(registry, *rows);
-  const auto agreed = consequences_of_names(changes).agreed(call, "replace");
-  TRY(agreed);
-  if (*agreed) {
+  const std::vector<NameChange> changes = changes_by_rows(registry, rows);
+  const auto agreed = TAKE(consequences_of_names(changes).agreed(call, "replace"));
+  if (agreed) {
     TRY(store_names(call, changes));
     TRY(call.done("Changed the name or room of " + plural(std::ssize(changes), "device"),
-                  {{"devices", std::ssize(changes)}, {"unknown", std::ssize(*rows)}}));
+                  {{"devices", std::ssize(changes)}, {"unknown", std::ssize(rows)}}));
   }
-  return report_unlisted(*rows);
+  return report_unlisted(rows);
 }
 
 Status set_device_name(Call& call) {
@@ -113,9 +111,8 @@ Status set_device_name(Call& call) {
   TRY(check_name_text(given.name, "--name"));
   TRY(check_name_text(given.room, "--room"));
   if (key.ends_with('/')) return Error{Code::invalid, "--name and --room are for one device; --file names many"};
-  const auto devices = choose_devices(call, key);
-  TRY(devices);
-  const ChosenDevice& device = devices->front();
+  const auto devices = TAKE(choose_devices(call, key));
+  const ChosenDevice& device = devices.front();
   Registry registry;
   TRY(read_devices(call, device.site + '/', registry));
   NameChange change = unchanged_name(registry, device.site, device.name.substr(device.site.size() + 1));

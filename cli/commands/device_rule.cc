@@ -182,10 +182,8 @@ Status remove_rules(Call& call) {
   if (call.has("add")) return Error{Code::invalid, "expected either --add or --remove"};
   constexpr std::array figures{"alarm", "when", "above", "below", "for", "open-for", "entry-between"};
   const bool has_figures = std::ranges::any_of(figures, [&](const char* flag) { return call.has(flag); });
-  const auto named = has_figures ? rules_of_call(call) : std::vector<DeviceRule>{};
-  TRY(named);
-  const auto snapshot = call.survey({.fleet = true, .losses = false});
-  TRY(snapshot);
+  const auto named = TAKE(has_figures ? rules_of_call(call) : std::vector<DeviceRule>{});
+  const auto snapshot = TAKE(call.survey({.fleet = true, .losses = false}));
   Registry registry;
   TRY(read_devices(call, call.words[0].substr(0, call.words[0].find_first_of("/*")), registry));
   TableWriter writer(call.cluster(), devices_topic);
@@ -193,7 +191,7 @@ Status remove_rules(Call& call) {
   std::vector<DeviceRule> gone;
   for (const auto& [key, entry] : registry.detectors().rules.all()) {
     const DeviceRule& rule = entry.rule;
-    if (!is_chosen_by(call, *named, rule)) continue;
+    if (!is_chosen_by(call, named, rule)) continue;
     writer.put(key, std::nullopt);
     removed.push_back(rule.condition());
     gone.push_back(rule);
@@ -205,7 +203,7 @@ Status remove_rules(Call& call) {
                              "`edgelog device list --show detectors` shows",
                              call.words[0])};
   TRY(writer.flush());
-  TRY(end_mutes(call, outdated_mutes(snapshot->mutes, registry, gone, {})));
+  TRY(end_mutes(call, outdated_mutes(snapshot.mutes, registry, gone, {})));
   return call.done(fmt::format("Removed from {}: {}", devices_of_call(call), joined(removed)),
                    {{"rules", std::ssize(removed)}});
 }
@@ -284,30 +282,28 @@ Result<std::vector<DeviceRule>> rules_of_flags(const std::string& devices,
 
 Status set_device_rule(Call& call) {
   if (call.has("remove")) return remove_rules(call);
-  const auto rules = rules_of_call(call);
-  TRY(rules);
-  const DeviceRule& first = rules->front();
-  const auto snapshot = call.survey({.fleet = true, .losses = false});
-  TRY(snapshot);
+  const auto rules = TAKE(rules_of_call(call));
+  const DeviceRule& first = rules.front();
+  const auto snapshot = TAKE(call.survey({.fleet = true, .losses = false}));
   Registry registry;
   TRY(read_devices(call, first.devices.substr(0, first.devices.find_first_of("/*")), registry));
   if (first.alarm == DeviceRule::no_alarm) TRY(check_none_takes_effect(first, registry.detectors()));
-  TRY(check_zones(rules->back(), registry, *snapshot));
-  const auto changes = plan_rules(registry.detectors().rules, *rules, call.has("add") ? Saving::add : Saving::replace);
-  TRY(changes);
-  const auto reach = reach_of(call, registry, *rules);
-  for (const DeviceRule& rule : *rules) note_in_trail(call, "set", rule, registry);
-  TRY(write_rules(call, *changes));
-  TRY(end_mutes(call, outdated_mutes(snapshot->mutes, registry, changes->replaced, *rules)));
+  TRY(check_zones(rules.back(), registry, snapshot));
+  const auto changes =
+      TAKE(plan_rules(registry.detectors().rules, rules, call.has("add") ? Saving::add : Saving::replace));
+  const auto reach = reach_of(call, registry, rules);
+  for (const DeviceRule& rule : rules) note_in_trail(call, "set", rule, registry);
+  TRY(write_rules(call, changes));
+  TRY(end_mutes(call, outdated_mutes(snapshot.mutes, registry, changes.replaced, rules)));
   if (reach)
     tell_reach(*reach, first);
   else
     tell("edgelog: warning: the field was not checked against the latest values: " + reach.error().what);
-  if (snapshot->watch.paused) return Error{Code::io, fmt::format("the rule is stored, but {}", paused_watch_text)};
-  if (snapshot->watch.stopped(snapshot->at_ms))
+  if (snapshot.watch.paused) return Error{Code::io, fmt::format("the rule is stored, but {}", paused_watch_text)};
+  if (snapshot.watch.stopped(snapshot.at_ms))
     return Error{Code::io, "the rule is stored, but raises nothing until `edgelog watch` runs again"};
   const std::string what = find_alarm_kind(first.alarm) ? fmt::format("the alarm \"{}\"", first.title()) : "an alarm";
-  const std::string conditions = first.condition() + (rules->size() > 1 ? " or " + rules->back().condition() : "");
+  const std::string conditions = first.condition() + (rules.size() > 1 ? " or " + rules.back().condition() : "");
   std::string sentence =
       first.alarm == DeviceRule::no_alarm
           ? fmt::format("{}: {}", first.devices, conditions)

@@ -50,18 +50,16 @@ Status EraseCommand::check_fields(const Lakes& lakes, const std::string& topic, 
 Status EraseCommand::follow_into_results(const Lakes& lakes) {
   std::vector<std::string> fields;
   std::ranges::transform(conditions_, std::back_inserter(fields), &Where::field);
-  auto columns = erasing::follow_fields(call_.cluster(), lakes.queries(), tables_, fields);
-  TRY(columns);
-  if (!call_.has("anywhere")) carrying_ = std::move(*columns);
+  auto columns = TAKE(erasing::follow_fields(call_.cluster(), lakes.queries(), tables_, fields));
+  if (!call_.has("anywhere")) carrying_ = std::move(columns);
   std::ranges::move(topics_downstream(lakes.queries(), tables_), std::back_inserter(tables_));
   return Ok{};
 }
 
 Result<std::vector<std::string>> EraseCommand::preview_everywhere(Lakes& lakes, const std::vector<std::string>& named) {
-  auto found = erasing::preview_logs(call_.cluster(), {requests_});
-  TRY(found);
+  auto found = TAKE(erasing::preview_logs(call_.cluster(), {requests_}));
   std::vector<std::string> lines;
-  for (const auto& [topic, in_log] : *found) {
+  for (const auto& [topic, in_log] : found) {
     previewed_events_ += std::ssize(in_log.shown);
     if (in_log.shown.empty() && std::ranges::count(named, topic) == 0) continue;
     lines.push_back(fmt::format("Readers would lose {} of {} in the log of {}{}{}.",
@@ -75,7 +73,7 @@ Result<std::vector<std::string>> EraseCommand::preview_everywhere(Lakes& lakes, 
     lines.insert(lines.end(), of_sinks->begin(), of_sinks->end());
   else
     lines.push_back("Sinks would delete these events too, and could not be listed: " + of_sinks.error().what);
-  for (const std::string& topic : named) TRY(check_fields(lakes, topic, (*found)[topic]));
+  for (const std::string& topic : named) TRY(check_fields(lakes, topic, found[topic]));
   return lines;
 }
 
@@ -97,9 +95,8 @@ Status EraseCommand::erase_everywhere() {
   const std::vector<std::string> named = tables_;
   TRY(follow_into_results(lakes));
   TRY(make_requests(lakes));
-  const auto lines = preview_everywhere(lakes, named);
-  TRY(lines);
-  TRY(show_preview(*lines));
+  const auto lines = TAKE(preview_everywhere(lakes, named));
+  TRY(show_preview(lines));
   if (call_.has("dry-run")) return lakes.check_complete();
   TRY(call_.confirmed(question("event")));
   TRY(erasing::prepare_logins(call_.cluster()));
@@ -116,11 +113,10 @@ Status EraseCommand::add_undo_requests(Lakes& lakes, const importing::ImportReco
   std::ranges::move(topics_downstream(lakes.queries(), topics), std::back_inserter(topics));
   std::ranges::move(copies_of(call_.cluster(), lakes.topic(), topics).names, std::back_inserter(topics));
   for (const std::string& topic : topics) {
-    auto request = importing::store_undo_request(call_.cluster(), lakes.topic(), record, topic);
-    TRY(request);
-    for (const std::string& name : lakes.with_table(topic)) awaited_.push_back({request->id, topic, name});
+    auto request = TAKE(importing::store_undo_request(call_.cluster(), lakes.topic(), record, topic));
+    for (const std::string& name : lakes.with_table(topic)) awaited_.push_back({request.id, topic, name});
     if (std::ranges::count(tables_, topic) == 0) tables_.push_back(topic);
-    requests_.push_back(std::move(*request));
+    requests_.push_back(std::move(request));
   }
   return Ok{};
 }

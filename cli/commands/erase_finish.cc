@@ -40,34 +40,31 @@ std::int64_t add_remainder_lines(const std::vector<erasing::Remainder>& remainde
 }  // namespace
 
 Result<backup::Destination> EraseCommand::store_beside_backups() {
-  const auto root = folder_flag(call_, "root", "/");
-  TRY(root);
-  return backup::store_beside_backups(call_.cluster(), *root);
+  const auto root = TAKE(folder_flag(call_, "root", "/"));
+  return backup::store_beside_backups(call_.cluster(), root);
 }
 
 Status EraseCommand::hide_events() { return erasing::hide_events(call_.cluster(), {requests_, starts_}, hidden_); }
 
 Status EraseCommand::forget_devices() {
-  const auto devices = erasing::find_erased_devices(call_.cluster(), requests_);
-  TRY(devices);
-  TRY(erasing::forget_devices(call_.cluster(), *devices));
-  if (!devices->keys.empty()) {
-    done_.push_back(fmt::format("Removed {} from the list of devices.", plural(std::ssize(devices->keys), "key")));
+  const auto devices = TAKE(erasing::find_erased_devices(call_.cluster(), requests_));
+  TRY(erasing::forget_devices(call_.cluster(), devices));
+  if (!devices.keys.empty()) {
+    done_.push_back(fmt::format("Removed {} from the list of devices.", plural(std::ssize(devices.keys), "key")));
     remainders_.push_back({"Their earlier records in edgelog.devices", erasing::Remainder::End::by_itself,
                            "until the broker next compacts that topic"});
   }
-  if (!devices->kept.empty())
+  if (!devices.kept.empty())
     remainders_.push_back({fmt::format("{} with other events in the list of devices, such as {}",
-                                       plural(std::ssize(devices->kept), "key"), devices->kept.front()),
+                                       plural(std::ssize(devices.kept), "key"), devices.kept.front()),
                            erasing::Remainder::End::by_step, "`edgelog device forget SITE/DEVICE`, if they are gone"});
   return Ok{};
 }
 
 Status EraseCommand::await_queries(Lakes& lakes) {
   for (const erasing::Withdrawal& withdrawal : withdrawals_) {
-    const auto outcomes = erasing::await_queries(call_.cluster(), lakes, withdrawal, timeout_);
-    TRY(outcomes);
-    for (const erasing::QueryOutcome& outcome : *outcomes) add_outcome(outcome);
+    const auto outcomes = TAKE(erasing::await_queries(call_.cluster(), lakes, withdrawal, timeout_));
+    for (const erasing::QueryOutcome& outcome : outcomes) add_outcome(outcome);
   }
   // Their corrections are new records.
   return lakes.queries().empty() ? Ok{} : hide_events();

@@ -43,9 +43,8 @@ bool overdue_erased(const std::vector<Topic>& before, const std::vector<Topic>& 
 
 Status await_erasure(Cluster& cluster, const std::vector<Topic>& before) {
   for (const Instant until = io::boottime_now() + expiry_timeout; io::boottime_now() < until;) {
-    const auto now = survey_overdue(cluster);
-    if (!now) return now.error();
-    if (overdue_erased(before, *now)) return Ok{};
+    const auto now = TAKE(survey_overdue(cluster));
+    if (overdue_erased(before, now)) return Ok{};
     show_progress("Waiting for the brokers to erase");
     cluster.pause(milliseconds(500));
   }
@@ -56,11 +55,10 @@ Status await_erasure(Cluster& cluster, const std::vector<Topic>& before) {
 
 Status topic_expire(Call& call) {
   TRY(call.connect());
-  const auto topics = survey_overdue(call.cluster());
-  if (!topics) return topics.error();
+  const auto topics = TAKE(survey_overdue(call.cluster()));
   std::int64_t events = 0;
   std::vector<std::string> parts;
-  for (const Topic& topic : *topics) {
+  for (const Topic& topic : topics) {
     events += topic.overdue;
     if (topic.overdue > 0)
       parts.push_back(fmt::format("{} of {} in {}", count_text(topic.overdue),
@@ -75,14 +73,14 @@ Status topic_expire(Call& call) {
         fmt::format("This erases {}, and lets the offsets of idle groups expire. That cannot be undone, so "
                     "check the brokers' clocks first.",
                     joined(parts)));
-  for (const Topic& topic : *topics)
+  for (const Topic& topic : topics)
     if (const std::int64_t oldest =
             topic.overdue > 0 && consequences.asks(call) ? oldest_event_ms(call.cluster(), topic) : -1;
         oldest >= 0)
       consequences.tell(fmt::format("The oldest event of {} is of {}.", topic.name, second_text(oldest)));
   TRY(consequences.agreed(call, "erase"));
   TRY(count_skipped_time(call.cluster()));
-  TRY(await_erasure(call.cluster(), *topics));
+  TRY(await_erasure(call.cluster(), topics));
   return call.done(events > 0 ? "Erased " + joined(parts) : "Nothing is overdue, and all time counts towards retention",
                    {{"events", events}});
 }

@@ -174,34 +174,32 @@ Status status(Call& call) {
   if (!fails_from || *fails_from == AlertClass::record)
     return Error{Code::invalid,
                  fmt::format("--fail-on: expected later, today or danger, got \"{}\"", call.text("fail-on"))};
-  auto snapshot = survey_with_jobs(call, {.sizes = true, .fleet = true});
-  if (!snapshot) return snapshot.error();
-  add_recent_rates(call.cluster(), snapshot->topics, snapshot->at_ms);
-  snapshot->former_logs = find_former_logs(snapshot->nodes);
-  snapshot->alerts = alerts_of(*snapshot);
-  if (highest_class(*snapshot) >= *fails_from || std::ranges::any_of(snapshot->alerts, may_hide_any_danger))
+  auto snapshot = TAKE(survey_with_jobs(call, {.sizes = true, .fleet = true}));
+  add_recent_rates(call.cluster(), snapshot.topics, snapshot.at_ms);
+  snapshot.former_logs = find_former_logs(snapshot.nodes);
+  snapshot.alerts = alerts_of(snapshot);
+  if (highest_class(snapshot) >= *fails_from || std::ranges::any_of(snapshot.alerts, may_hide_any_danger))
     call.exit_code = 1;
-  if (call.has("fail-on") && snapshot->watch.written_ms < 0) {
+  if (call.has("fail-on") && snapshot.watch.written_ms < 0) {
     tell("Alarms are unknown: `edgelog watch` has never run, or this login may not read edgelog.watch.");
     call.exit_code = 1;
   }
-  if (call.has("json")) return print_json([&](Document& out) { describe(out, *snapshot); });
-  print_attention(*snapshot);
-  print_totals(*snapshot);
-  print_refill(call, *snapshot);
-  print_coverage(*snapshot);
-  print_unusable_fields(call, *snapshot);
+  if (call.has("json")) return print_json([&](Document& out) { describe(out, snapshot); });
+  print_attention(snapshot);
+  print_totals(snapshot);
+  print_refill(call, snapshot);
+  print_coverage(snapshot);
+  print_unusable_fields(call, snapshot);
   return Ok{};
 }
 
 Status agent_list(Call& call) {
-  const auto snapshot = call.survey({.fleet = true});
-  if (!snapshot) return snapshot.error();
-  TRY(check_labels(call.texts("label"), snapshot->agents));
+  const auto snapshot = TAKE(call.survey({.fleet = true}));
+  TRY(check_labels(call.texts("label"), snapshot.agents));
   const auto cells = [&](const Agent& a) -> Cells {
     return {a.name,
             label(a.state_name()),
-            age_text(a.report->seen_ms, snapshot->at_ms),
+            age_text(a.report->seen_ms, snapshot.at_ms),
             count_text(a.flow.backlog),
             age_text(a.flow.oldest_ms, a.report->seen_ms),
             rate_text(a.flow.sent_per_s),
@@ -211,21 +209,20 @@ Status agent_list(Call& call) {
             health_text(a)};
   };
   return call.print_list(
-      snapshot->agents, "-urgency",
+      snapshot.agents, "-urgency",
       {"AGENT", "STATE", "LAST SEEN", "BACKLOG", "OLDEST EVENT", "SEND RATE", "ETA", "LOST", "VERSION", "HEALTH"},
       cells);
 }
 
 Status agent_describe(Call& call) {
-  const auto snapshot = call.survey({.fleet = true});
-  if (!snapshot) return snapshot.error();
-  const Agent* agent = find_named(snapshot->agents, call.words[0]);
+  const auto snapshot = TAKE(call.survey({.fleet = true}));
+  const Agent* agent = find_named(snapshot.agents, call.words[0]);
   if (!agent) return no_agent(call.words[0]);
-  if (call.has("json")) return print_json([&](Document& out) { describe_fully(out, *agent, snapshot->losses); });
+  if (call.has("json")) return print_json([&](Document& out) { describe_fully(out, *agent, snapshot.losses); });
   print_agent(*agent);
   print_streams(*agent->report);
   std::vector<Cells> table{loss_head()};
-  for (const Loss& loss : snapshot->losses)
+  for (const Loss& loss : snapshot.losses)
     if (loss.of_agent() && loss.name == agent->name) table.push_back(loss_cells(loss));
   print_line(table.size() > 1 ? "" : "\nNo lost events, no dead letters.");
   if (table.size() > 1) print_table(std::move(table));
@@ -234,23 +231,21 @@ Status agent_describe(Call& call) {
 
 Status agent_forget(Call& call) {
   const std::string& name = call.words[0];
-  const auto snapshot = call.survey({.fleet = true});
-  if (!snapshot) return snapshot.error();
-  const Agent* agent = find_named(snapshot->agents, name);
+  const auto snapshot = TAKE(call.survey({.fleet = true}));
+  const Agent* agent = find_named(snapshot.agents, name);
   const Agent never_connected{name, std::make_shared<const Report>(), AgentState::offline};
-  if (!agent && snapshot->site_register && snapshot->site_register->present(name)) agent = &never_connected;
+  if (!agent && snapshot.site_register && snapshot.site_register->present(name)) agent = &never_connected;
   if (!agent) return no_agent(name);
   if (agent->connected()) return Error{Code::locked, fmt::format("agent {} is online; stop it first", name)};
-  auto change = SiteChange::begin(call, *snapshot);
-  TRY(change);
-  change->sites().release(*agent, snapshot->at_ms);
-  change->tell_effects();
+  auto change = TAKE(SiteChange::begin(call, snapshot));
+  change.sites().release(*agent, snapshot.at_ms);
+  change.tell_effects();
   if (agent->report->backlog > 0)
     tell(fmt::format("Its last heartbeat had a backlog of {}, which will count as lost.",
                      plural(agent->report->backlog, "event")));
   TRY(call.confirmed(fmt::format("No list or alert will show {} until it connects again. Its events stay.", name)));
-  TRY(record_abandoned_backlog(call, *snapshot, *agent));
-  TRY(change->store("forgot agent " + name));
+  TRY(record_abandoned_backlog(call, snapshot, *agent));
+  TRY(change.store("forgot agent " + name));
   if (agent == &never_connected) return call.done("Forgot agent " + name);
   Writer writer(call.cluster(), std::string(uplink::fleet_topic));
   TRY(writer.add(PartitionIndex{0}, as_bytes(name), std::nullopt));
@@ -263,17 +258,16 @@ Status agent_forget(Call& call) {
   TRY(sites.add(PartitionIndex{0}, as_bytes(fleet::key_of(fleet::Kind::forgotten, name)),
                 as_bytes(fleet::forgotten_mark)));
   TRY(sites.flush());
-  const Building* site = find_named(snapshot->buildings, agent->site());
-  if (site && site->agent_names(false).size() == 1 && find_named(snapshot->sites, agent->site()))
+  const Building* site = find_named(snapshot.buildings, agent->site());
+  if (site && site->agent_names(false).size() == 1 && find_named(snapshot.sites, agent->site()))
     tell(fmt::format("Its devices stay listed until `edgelog device forget {}/`.", agent->site()));
   return call.done("Forgot agent " + name);
 }
 
 Status loss_list(Call& call) {
   if (call.has("site") || call.has("from") || call.has("to")) return site_losses(call);
-  const auto snapshot = call.survey({.fleet = true});
-  if (!snapshot) return snapshot.error();
-  return call.print_list(snapshot->losses, "-latest", loss_head(), loss_cells);
+  const auto snapshot = TAKE(call.survey({.fleet = true}));
+  return call.print_list(snapshot.losses, "-latest", loss_head(), loss_cells);
 }
 
 }  // namespace edgelog::ops::cli

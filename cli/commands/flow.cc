@@ -58,13 +58,12 @@ void print_flow(const FlowGraph& flow) {
 }
 
 Status show_flow(Call& call) {
-  auto snapshot = survey_with_jobs(call, {.sizes = true, .fleet = true});
-  if (!snapshot) return snapshot.error();
-  add_recent_rates(call.cluster(), snapshot->topics, snapshot->at_ms);
-  const FlowGraph flow = flow_of(*snapshot);
-  for (const std::string& worker : snapshot->silent_workers) tell(printable("edgelog: no status from " + worker));
+  auto snapshot = TAKE(survey_with_jobs(call, {.sizes = true, .fleet = true}));
+  add_recent_rates(call.cluster(), snapshot.topics, snapshot.at_ms);
+  const FlowGraph flow = flow_of(snapshot);
+  for (const std::string& worker : snapshot.silent_workers) tell(printable("edgelog: no status from " + worker));
   const bool has_fault = std::ranges::any_of(flow.parts, [](const FlowPart& part) { return !part.fault.empty(); });
-  if (has_fault || !snapshot->silent_workers.empty()) call.exit_code = 1;
+  if (has_fault || !snapshot.silent_workers.empty()) call.exit_code = 1;
   if (call.has("json")) return print_json([&](Document& out) { describe(out, flow); });
   print_flow(flow);
   return Ok{};
@@ -99,18 +98,16 @@ void warn_of_unknown_names(Cluster& cluster, const std::string& group, const std
 Status group_set(Call& call) {
   const std::string& group = call.words[0];
   if (group.empty()) return Error{Code::invalid, "expected the name of a consumer group"};
-  const auto topics = declared_outputs(call);
-  if (!topics) return topics.error();
+  const auto topics = TAKE(declared_outputs(call));
   TRY(call.connect());
-  if (topics->empty() && !call.has("must-run")) {
+  if (topics.empty() && !call.has("must-run")) {
     TRY(put_worker_record(call.cluster(), service_key(group), std::nullopt));
     return call.done(fmt::format("The flow shows no output of group {}, and it may stop without an alert.", group));
   }
-  warn_of_unknown_names(call.cluster(), group, *topics);
-  TRY(put_worker_record(call.cluster(), service_key(group), encode_outputs(*topics)));
-  if (topics->empty())
-    return call.done(fmt::format("Group {} is a service that must run, and writes no topic.", group));
-  return call.done(fmt::format("The flow shows that group {} writes {}.", group, joined(*topics)));
+  warn_of_unknown_names(call.cluster(), group, topics);
+  TRY(put_worker_record(call.cluster(), service_key(group), encode_outputs(topics)));
+  if (topics.empty()) return call.done(fmt::format("Group {} is a service that must run, and writes no topic.", group));
+  return call.done(fmt::format("The flow shows that group {} writes {}.", group, joined(topics)));
 }
 
 }  // namespace

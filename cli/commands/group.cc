@@ -59,19 +59,17 @@ struct Seek {
 
 // A partition without a committed offset counts as unread.
 Status plan_seek(Cluster& cluster, const Group& group, const std::string& topic, std::int64_t to_ms, Seek& seek) {
-  const auto targets = offsets_at(cluster, topic, to_ms);
-  if (!targets) return targets.error();
-  auto present = offsets_at(cluster, topic, at_start);
-  if (!present) return present.error();
-  present->resize(targets->size());
+  const auto targets = TAKE(offsets_at(cluster, topic, to_ms));
+  auto present = TAKE(offsets_at(cluster, topic, at_start));
+  present.resize(targets.size());
   for (const Position& position : group.positions)
     if (const auto at = static_cast<std::size_t>(position.partition.value());
-        position.topic == topic && at < present->size())
-      (*present)[at] = std::max((*present)[at], position.committed);
-  for (std::size_t i = 0; i < targets->size(); ++i) {
-    const std::int64_t ahead = (*targets)[i] - (*present)[i];
+        position.topic == topic && at < present.size())
+      present[at] = std::max(present[at], position.committed);
+  for (std::size_t i = 0; i < targets.size(); ++i) {
+    const std::int64_t ahead = targets[i] - present[i];
     (ahead > 0 ? seek.skipped : seek.repeated) += std::abs(ahead);
-    seek.positions.push_back({topic, PartitionIndex{static_cast<std::int32_t>(i)}, (*targets)[i]});
+    seek.positions.push_back({topic, PartitionIndex{static_cast<std::int32_t>(i)}, targets[i]});
   }
   return Ok{};
 }
@@ -79,9 +77,8 @@ Status plan_seek(Cluster& cluster, const Group& group, const std::string& topic,
 }  // namespace
 
 Status group_list(Call& call) {
-  const auto snapshot = call.survey({.groups = true});
-  if (!snapshot) return snapshot.error();
-  report_offline(call, snapshot->topics);
+  const auto snapshot = TAKE(call.survey({.groups = true}));
+  report_offline(call, snapshot.topics);
   const auto cells = [](const Group& g) -> Cells {
     return {g.name,
             group_state_text(g),
@@ -90,15 +87,14 @@ Status group_list(Call& call) {
             duration_text(g.lag_ms),
             joined(g.topics)};
   };
-  return call.print_list(snapshot->groups, "-time_lag", {"GROUP", "STATE", "MEMBERS", "LAG", "TIME LAG", "TOPICS"},
+  return call.print_list(snapshot.groups, "-time_lag", {"GROUP", "STATE", "MEMBERS", "LAG", "TIME LAG", "TOPICS"},
                          cells);
 }
 
 Status group_describe(Call& call) {
   TRY(call.connect());
-  const auto found = read_group(call.cluster(), call.words[0]);
-  if (!found) return found.error();
-  std::vector<Group> groups{*found};
+  const auto found = TAKE(read_group(call.cluster(), call.words[0]));
+  std::vector<Group> groups{found};
   std::vector<Topic> topics = call.cluster().topics();
   add_offsets(call.cluster(), topics);
   const Instant deadline = io::boottime_now() + call.cluster().options().timeout;
@@ -162,15 +158,13 @@ Status group_seek(Call& call) {
 
 Status group_delete(Call& call) {
   TRY(call.connect());
-  const auto group = read_group(call.cluster(), call.words[0]);
-  if (!group) return group.error();
-  TRY(require_stopped(*group));
-  const auto kept = position_outlives_group(call.cluster(), group->name);
-  TRY(kept);
-  TRY(call.confirmed(fmt::format("This deletes group {} and its offsets in {}.{}", group->name,
-                                 plural(std::ssize(group->positions), "partition"), *kept)));
-  TRY(delete_group(call.cluster(), group->name));
-  return call.done("Deleted group " + group->name + (kept->empty() ? "" : "." + *kept));
+  const auto group = TAKE(read_group(call.cluster(), call.words[0]));
+  TRY(require_stopped(group));
+  const auto kept = TAKE(position_outlives_group(call.cluster(), group.name));
+  TRY(call.confirmed(fmt::format("This deletes group {} and its offsets in {}.{}", group.name,
+                                 plural(std::ssize(group.positions), "partition"), kept)));
+  TRY(delete_group(call.cluster(), group.name));
+  return call.done("Deleted group " + group.name + (kept.empty() ? "" : "." + kept));
 }
 
 }  // namespace edgelog::ops::cli

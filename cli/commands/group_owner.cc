@@ -21,10 +21,9 @@ Result<GroupOwner> owner_of_group(Cluster& cluster, const std::string& group) {
   if (!group.starts_with(connector_group_prefix)) return GroupOwner::consumer;
   if (group.ends_with(".lake")) return GroupOwner::lake;
   if (group.ends_with(".source")) return GroupOwner::source;
-  const auto stored = read_offset_metadata(cluster, group);
-  TRY(stored);
+  const auto stored = TAKE(read_offset_metadata(cluster, group));
   const auto is_marked = [](const OffsetMetadata& each) { return each.text == text::database_sink_metadata; };
-  return std::ranges::any_of(*stored, is_marked) ? GroupOwner::database_sink : GroupOwner::unmarked_sink;
+  return std::ranges::any_of(stored, is_marked) ? GroupOwner::database_sink : GroupOwner::unmarked_sink;
 }
 
 // The names of sinks and topics have no character that needs an escape.
@@ -44,12 +43,11 @@ std::string statements_that_seek(std::string_view sink, const std::vector<Positi
 }  // namespace
 
 Status check_seek_is_obeyed(Cluster& cluster, const std::string& group, const std::vector<Position>& wanted) {
-  const auto owner = owner_of_group(cluster, group);
-  TRY(owner);
+  const auto owner = TAKE(owner_of_group(cluster, group));
   const auto refusal = [&](std::string_view reason) {
     return Error{Code::unsupported, fmt::format("group {} belongs to {}", group, reason)};
   };
-  switch (*owner) {
+  switch (owner) {
     case GroupOwner::consumer: break;
     case GroupOwner::unmarked_sink:
       tell(
@@ -74,10 +72,9 @@ Status check_seek_is_obeyed(Cluster& cluster, const std::string& group, const st
 }
 
 Result<std::string> position_outlives_group(Cluster& cluster, const std::string& group) {
-  const auto owner = owner_of_group(cluster, group);
-  TRY(owner);
-  if (*owner == GroupOwner::lake) return std::string(" Its lake keeps its position, which is in its tables.");
-  if (*owner != GroupOwner::database_sink) return std::string();
+  const auto owner = TAKE(owner_of_group(cluster, group));
+  if (owner == GroupOwner::lake) return std::string(" Its lake keeps its position, which is in its tables.");
+  if (owner != GroupOwner::database_sink) return std::string();
   return std::string(" Its sink keeps its position, which is in the table edgelog_offsets of its database.");
 }
 

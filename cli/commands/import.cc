@@ -69,9 +69,8 @@ Result<SettingChanges> ask_for_retention(const std::string& topic) {
 // Without --yes, the confirmation has shown that there is a terminal.
 Status create_import_topic(Call& call, const importing::Target& target) {
   const bool asks = !call.has("yes") && target.lakes.empty();
-  const auto settings = asks ? ask_for_retention(call.text("topic")) : Result<SettingChanges>(SettingChanges{});
-  TRY(settings);
-  const Status created = create_topic(call.cluster(), {call.text("topic"), -1, -1, *settings});
+  const auto settings = TAKE(asks ? ask_for_retention(call.text("topic")) : Result<SettingChanges>(SettingChanges{}));
+  const Status created = create_topic(call.cluster(), {call.text("topic"), -1, -1, settings});
   return created || created.error().code != Code::exists ? created : call.cluster().refresh();
 }
 

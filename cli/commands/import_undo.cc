@@ -77,12 +77,11 @@ bool was_skipped_whole(const Call& call, const ImportRecord& own, const NamedImp
 }
 
 Result<std::vector<ImportRecord>> preview_undo(Call& call) {
-  const auto all = importing::read_imports(call.cluster());
-  TRY(all);
+  const auto all = TAKE(importing::read_imports(call.cluster()));
   NamedImports named;
-  for (const std::string& word : call.words) TRY(add_named_import(call, word, *all, named));
+  for (const std::string& word : call.words) TRY(add_named_import(call, word, all, named));
   for (const auto& [path, own] : named.unknown) {
-    if (!was_skipped_whole(call, own, named, *all))
+    if (!was_skipped_whole(call, own, named, all))
       return Error{Code::not_found,
                    fmt::format("{} was not imported with these flags; give those of the mistaken command, or an id "
                                "from `edgelog import --list`",
@@ -90,9 +89,8 @@ Result<std::vector<ImportRecord>> preview_undo(Call& call) {
     show_import_preview(call, path + " has no import to undo, as when --overlap skip has left out all of its rows.");
   }
   for (const ImportRecord& record : named.found) {
-    const auto lines = describe_undo(call.cluster(), record, *all);
-    TRY(lines);
-    for (const std::string& line : *lines) show_import_preview(call, line);
+    const auto lines = TAKE(describe_undo(call.cluster(), record, all));
+    for (const std::string& line : lines) show_import_preview(call, line);
   }
   return std::move(named.found);
 }
@@ -103,10 +101,9 @@ Status import_list(Call& call) {
   if (!call.words.empty() || call.has("undo"))
     return Error{Code::invalid, "--list takes no file and no --undo; --site and --topic narrow it"};
   TRY(call.connect());
-  const auto all = importing::read_imports(call.cluster());
-  TRY(all);
+  const auto all = TAKE(importing::read_imports(call.cluster()));
   std::multimap<std::int64_t, const ImportRecord*> by_time;
-  for (const auto& [id, record] : all->records)
+  for (const auto& [id, record] : all.records)
     if (call.text("site", record.site) == record.site && call.text("topic", record.topic) == record.topic)
       by_time.emplace(record.imported_ms, &record);
   std::vector<Cells> table{{"ID", "IMPORTED", "SITE", "TOPIC", "STATE", "EVENTS", "PERIOD"}};
@@ -122,10 +119,9 @@ Status import_list(Call& call) {
 
 Status import_undo(Call& call) {
   TRY(call.connect());
-  const auto records = preview_undo(call);
-  TRY(records);
+  const auto records = TAKE(preview_undo(call));
   std::int64_t imports = 0, events = 0;
-  for (const ImportRecord& record : *records) {
+  for (const ImportRecord& record : records) {
     if (record.undone) continue;
     ++imports;
     events += std::max<std::int64_t>(0, record.events);
@@ -136,13 +132,13 @@ Status import_undo(Call& call) {
     return call.done(imports == 0 ? nothing : fmt::format("This would undo {}. Nothing was changed.", what),
                      {{"events", events}});
   if (imports > 0 && !call.has("yes"))
-    TRY(confirm(fmt::format("This undoes {}. Only the files can bring them back.", what), records->front().site));
+    TRY(confirm(fmt::format("This undoes {}. Only the files can bring them back.", what), records.front().site));
   call.concerned = "undo of " + what;
-  for (const ImportRecord& record : *records) {
+  for (const ImportRecord& record : records) {
     call.concerned_sites.push_back(record.site);
     TRY(hide_import(call.cluster(), record));
   }
-  return EraseCommand(call).undo_imports(*records,
+  return EraseCommand(call).undo_imports(records,
                                          {imports == 0 ? nothing : fmt::format("Undid {}.", what), events,
                                           call.has("timeout") ? call.cluster().options().timeout : seconds(600)});
 }

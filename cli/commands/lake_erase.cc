@@ -30,12 +30,10 @@ std::string loose_sentence(const std::string& column, std::int64_t rows, bool is
 // The file may be a list of people, so no message quotes it.
 Result<std::vector<std::string>> values_in_file(const std::string& path) {
   constexpr std::size_t values_max = 1000;
-  const auto bytes = io::read_file(path);
-  TRY(bytes);
-  const auto lines = text::read_whole(*bytes, path);
-  TRY(lines);
+  const auto bytes = TAKE(io::read_file(path));
+  const auto lines = TAKE(text::read_whole(bytes, path));
   std::set<std::string> values;
-  for (std::string_view rest = *lines; !rest.empty();)
+  for (std::string_view rest = lines; !rest.empty();)
     if (const std::string_view value = text::trim(text::take_until(rest, '\n')); !value.empty()) values.emplace(value);
   if (values.empty() || values.size() > values_max)
     return Error{
@@ -59,9 +57,8 @@ Status EraseCommand::read_values() {
   if (!call_.has("values-file")) return Ok{};
   if (call_.text("field").find('=') != std::string::npos)
     return Error{Code::invalid, "--field: expected a field's name without =, since the file has the values"};
-  auto values = values_in_file(call_.text("values-file"));
-  TRY(values);
-  conditions_.push_back({call_.text("field"), std::move(*values)});
+  auto values = TAKE(values_in_file(call_.text("values-file")));
+  conditions_.push_back({call_.text("field"), std::move(values)});
   return Ok{};
 }
 
@@ -201,9 +198,8 @@ Status EraseCommand::make_requests(Lakes& lakes) {
   tables_.insert(tables_.end(), copies_.names.begin(), copies_.names.end());
   for (const std::string& table : tables_) {
     const lake::Request& request = requests_.emplace_back(request_for(lakes, table));
-    const auto names = lakes_to_await(lakes, table);
-    if (!names) return names.error();
-    for (const std::string& name : *names) awaited_.push_back({request.id, table, name});
+    const auto names = TAKE(lakes_to_await(lakes, table));
+    for (const std::string& name : names) awaited_.push_back({request.id, table, name});
   }
   return Ok{};
 }
@@ -255,10 +251,9 @@ const lake::Request& EraseCommand::request_of(const Lakes::Awaited& table) const
 Result<Matches> EraseCommand::show_matches(Lakes& lakes, const Lakes::Awaited& table,
                                            std::vector<std::string>& lines) const {
   constexpr std::size_t examples_max = 5;
-  const auto store = open_files(lakes, table.lake);
-  if (!store) return store.error();
+  const auto store = TAKE(open_files(lakes, table.lake));
   std::vector<std::string> named, loose;
-  auto matches = search_table(**store, request_of(table),
+  auto matches = search_table(*store, request_of(table),
                               [&](const auto& columns, const auto& rows, std::size_t row, lake::Eraser::Match match) {
                                 std::vector<std::string>& examples =
                                     match == lake::Eraser::Match::named ? named : loose;

@@ -21,17 +21,14 @@ namespace {
 // From the folder of a lake or a copy, or from what this command printed with --json.
 Result<std::vector<lake::Request>> read_saved_requests(const std::string& path) {
   if (io::file_exists(path + "/.edgelog-bucket")) {
-    const auto store = open_store({path});
-    if (!store) return store.error();
-    return lake::load_requests(**store);
+    const auto store = TAKE(open_store({path}));
+    return lake::load_requests(*store);
   }
-  const auto bytes = io::read_file(path);
-  if (!bytes) return bytes.error();
-  const auto saved = text::read_whole(*bytes, path);
-  if (!saved) return saved.error();
+  const auto bytes = TAKE(io::read_file(path));
+  const auto saved = TAKE(text::read_whole(bytes, path));
   std::vector<lake::Request> requests;
   json::Reader reader;
-  std::string_view rest = *saved;
+  std::string_view rest = saved;
   for (int number = 1; !rest.empty(); ++number) {
     const std::string_view line = text::take_until(rest, '\n');
     if (line.find_first_not_of(" \t\r") == std::string_view::npos) continue;
@@ -46,19 +43,18 @@ Result<std::vector<lake::Request>> read_saved_requests(const std::string& path) 
 }
 
 Status repeat_requests(Call& call, Lakes& lakes, Duration timeout) {
-  auto saved = read_saved_requests(call.text("repeat"));
-  if (!saved) return saved.error();
+  auto saved = TAKE(read_saved_requests(call.text("repeat")));
   std::vector<Lakes::Awaited> awaited;
-  for (lake::Request& request : *saved) {
+  for (lake::Request& request : saved) {
     request.repeated = true;
     for (const std::string& name : lakes.with_table(request.topic))
       awaited.push_back({request.id, request.topic, name});
   }
-  std::erase_if(*saved, [&](const lake::Request& request) { return lakes.topic().requests().contains(request.id); });
+  std::erase_if(saved, [&](const lake::Request& request) { return lakes.topic().requests().contains(request.id); });
   const std::string consequence = fmt::format("This repeats {} to erase that the log has lost. That cannot be undone.",
-                                              plural(std::ssize(*saved), "request"));
-  if (!saved->empty() && !call.has("yes")) TRY(confirm(consequence, "repeat"));
-  TRY(lakes.topic().send(*saved));
+                                              plural(std::ssize(saved), "request"));
+  if (!saved.empty() && !call.has("yes")) TRY(confirm(consequence, "repeat"));
+  TRY(lakes.topic().send(saved));
   // A login that may only erase from the lakes leaves this to `edgelog watch`.
   const Status prepared = erasing::prepare_logins(call.cluster());
   if (const auto hidden = prepared ? erasing::hide_by_stored_requests(call.cluster()) : prepared.error(); !hidden)

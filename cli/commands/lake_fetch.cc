@@ -23,9 +23,8 @@ Result<std::vector<std::string>> topics_to_fetch(Call& call, lake::Settings& set
                                             "`edgelog lake copy` on the other server",
                                             settings.name)};
   TRY(call.await_cluster());
-  const auto applied = applied_lake_topics(call);
-  TRY(applied);
-  for (const std::string& topic : *applied)
+  const auto applied = TAKE(applied_lake_topics(call));
+  for (const std::string& topic : applied)
     if (!settings.lists(topic)) settings.topics.push_back(topic);
   for (const std::string& topic : call.words)
     if (!settings.lists(topic))
@@ -42,13 +41,12 @@ Status fetch_from(const Call& call, TableFetch& fetch, const Offer& source) {
     return call.done(fmt::format("{}: would fetch the history since {} from the lake {}.{}", fetch.topic(), since,
                                  source.lake, fetch.may_lose_rows_to(source) ? ' ' + risk : ""));
   if (fetch.may_lose_rows_to(source) && !call.has("yes")) TRY(confirm(printable(risk), fetch.topic()));
-  const auto outcome = fetch.perform(source);
-  if (!outcome) return outcome.error();
+  const auto outcome = TAKE(fetch.perform(source));
   std::string sentence = fmt::format("{}: fetched {} since {} from the lake {}.", fetch.topic(),
-                                     plural(outcome->rows, "row"), since, source.lake);
-  if (!outcome->set_aside.empty())
-    sentence += fmt::format(" No erasure reaches the former table, so delete it soon: {}", outcome->set_aside);
-  return call.done(sentence, {{"rows", outcome->rows}, {"bytes", outcome->bytes}});
+                                     plural(outcome.rows, "row"), since, source.lake);
+  if (!outcome.set_aside.empty())
+    sentence += fmt::format(" No erasure reaches the former table, so delete it soon: {}", outcome.set_aside);
+  return call.done(sentence, {{"rows", outcome.rows}, {"bytes", outcome.bytes}});
 }
 
 // If a lake fails, the next one may still have more than this one.
@@ -74,28 +72,23 @@ Status fetch_longest(Call& call, TableFetch& fetch) {
 }  // namespace
 
 Status lake_fetch(Call& call) {
-  auto settings = chosen_lake(call);
-  if (!settings) return settings.error();
-  const auto topics = topics_to_fetch(call, *settings);
-  TRY(topics);
-  const auto store = open_store(settings->store);
-  if (!store) return store.error();
-  const io::OwnedDescriptor lock(::open((*store)->url().c_str(), O_RDONLY | O_CLOEXEC));
+  auto settings = TAKE(chosen_lake(call));
+  const auto topics = TAKE(topics_to_fetch(call, settings));
+  const auto store = TAKE(open_store(settings.store));
+  const io::OwnedDescriptor lock(::open(store->url().c_str(), O_RDONLY | O_CLOEXEC));
   if (::flock(lock.get(), LOCK_EX | LOCK_NB) != 0 && errno == EWOULDBLOCK)
     return Error{Code::exists, "another `edgelog lake fetch` is filling this lake; run this one when it has ended"};
-  const auto offers = read_offers_or_denial(call.cluster());
-  if (!offers) return offers.error();
-  TRY(io::become_owner_of((*store)->url()));
-  for (const std::string& name : *topics) {
+  const auto offers = TAKE(read_offers_or_denial(call.cluster()));
+  TRY(io::become_owner_of(store->url()));
+  for (const std::string& name : topics) {
     const auto topic = call.cluster().topic(name);
-    if (call.has("if-absent") && (!topic || io::file_exists(fmt::format("{}/topics/{}", (*store)->url(), name))))
-      continue;
+    if (call.has("if-absent") && (!topic || io::file_exists(fmt::format("{}/topics/{}", store->url(), name)))) continue;
     if (!topic) {
       TRY(call.done(name + ": there is no such topic yet.", {{"rows", 0}}));
       continue;
     }
-    TableFetch fetch(call.cluster(), *settings, **store, *topic);
-    TRY(fetch.plan(*offers));
+    TableFetch fetch(call.cluster(), settings, *store, *topic);
+    TRY(fetch.plan(offers));
     TRY(fetch_longest(call, fetch));
   }
   return Ok{};

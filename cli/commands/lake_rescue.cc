@@ -74,9 +74,8 @@ Result<std::shared_ptr<bucket::Bucket>> open_destination(const Call& call, const
   const std::string url = (*destination)->url();
   if (wanted.endpoint == settings.store.endpoint && (lies_within(url, source.url()) || lies_within(source.url(), url)))
     return Error{Code::invalid, fmt::format("expected a destination outside the lake, which is in {}", source.url())};
-  const auto earlier = lake::load_copies(source);
-  if (!earlier) return earlier.error();
-  if (std::ranges::find(*earlier, url) == earlier->end()) TRY(prepare_destination(wanted, url));
+  const auto earlier = TAKE(lake::load_copies(source));
+  if (std::ranges::find(earlier, url) == earlier.end()) TRY(prepare_destination(wanted, url));
   if (const auto listed = (*destination)->list("erasures/"); !listed)
     return Error{Code::io, listed.error().text() +
                                (bucket::is_s3(wanted) ? "" : ". To begin a new copy there, create that file")};
@@ -117,9 +116,8 @@ std::string repair_findings(const std::string& table, const lake::RepairPlan& pl
 }  // namespace
 
 Status lake_copy(Call& call) {
-  const auto settings = chosen_lake(call);
-  if (!settings) return settings.error();
-  TRY(check_may_write(call, settings->store));  // It notes the copy there.
+  const auto settings = TAKE(chosen_lake(call));
+  TRY(check_may_write(call, settings.store));  // It notes the copy there.
   TRY(check_may_write(call, {call.words.at(0)}));
   // Two copies to one place would delete each other's new files.
   const io::OwnedDescriptor lock(
@@ -127,14 +125,12 @@ Status lake_copy(Call& call) {
   if (::flock(lock.get(), LOCK_EX | LOCK_NB) != 0 && errno == EWOULDBLOCK)
     return Error{Code::exists,
                  "another `edgelog lake copy` is running with these settings; run this one when it has ended"};
-  const auto source = open_store(settings->store);
-  if (!source) return source.error();
-  const auto destination = open_destination(call, *settings, **source);
-  if (!destination) return destination.error();
+  const auto source = TAKE(open_store(settings.store));
+  const auto destination = TAKE(open_destination(call, settings, *source));
   const auto tables =
-      lake::copy_lake(**source, **destination,
+      lake::copy_lake(*source, *destination,
                       {[&](const std::string& table, const lake::Progress& progress) {
-                         return table_retention(*settings, table, progress);
+                         return table_retention(settings, table, progress);
                        },
                        [](const lake::CopiedTable& table) {
                          show_progress(printable(fmt::format("Copying {}: {}", table.name, size_text(table.bytes))));
@@ -150,7 +146,7 @@ Status lake_copy(Call& call) {
                                            {"erased", table.removed.erased},
                                            {"expired", table.removed.expired}}));
   }
-  if (tables->empty()) return Error{Code::not_found, (*source)->url() + " has no table, so nothing was copied"};
+  if (tables->empty()) return Error{Code::not_found, source->url() + " has no table, so nothing was copied"};
   if (refused == 0) return Ok{};
   return Error{Code::io, fmt::format("the copy of {} is as it was, also with any rows that were erased since",
                                      plural(refused, "table"))};
@@ -158,15 +154,13 @@ Status lake_copy(Call& call) {
 
 Status lake_repair(Call& call) {
   constexpr int attempts_max = 10;
-  const auto settings = chosen_lake(call);
-  if (!settings) return settings.error();
-  if (!call.has("dry-run")) TRY(check_may_write(call, settings->store));
-  const auto store = open_store(settings->store);
-  if (!store) return store.error();
+  const auto settings = TAKE(chosen_lake(call));
+  if (!call.has("dry-run")) TRY(check_may_write(call, settings.store));
+  const auto store = TAKE(open_store(settings.store));
   const std::string& table = call.words.at(0);
   std::int64_t files = 0;
   lake::Repair repair(
-      **store, table, [&](const lake::Progress& progress) { return table_retention(*settings, table, progress); },
+      *store, table, [&](const lake::Progress& progress) { return table_retention(settings, table, progress); },
       [&] {
         show_progress("Checked " + plural(files++, "file"));
         return true;

@@ -66,18 +66,15 @@ Status site_losses(Call& call) {
   for (const char* flag : {"show", "sort", "text", "names"})
     if (call.has(flag))
       return Error{Code::invalid, fmt::format("--{} is for the list of all losses; leave it or --site out", flag)};
-  const auto asked = asked_span(call);
-  TRY(asked);
-  const auto snapshot = call.survey({.fleet = true, .history = true, .losses = false});
-  TRY(snapshot);
-  if (!snapshot->site_register) return Error{Code::io, "cannot read which agents serve the site; try again"};
-  const Building* const site = find_named(snapshot->buildings, call.text("site"));
+  const auto asked = TAKE(asked_span(call));
+  const auto snapshot = TAKE(call.survey({.fleet = true, .history = true, .losses = false}));
+  if (!snapshot.site_register) return Error{Code::io, "cannot read which agents serve the site; try again"};
+  const Building* const site = find_named(snapshot.buildings, call.text("site"));
   if (!site)
     return Error{Code::not_found,
                  fmt::format("there is no site \"{}\"; `edgelog site list` shows all", call.text("site"))};
-  const auto recorded = read_coverage(call.cluster(), *site, *asked);
-  TRY(recorded);
-  Coverage coverage = with_silences(*recorded, snapshot->notices);
+  const auto recorded = TAKE(read_coverage(call.cluster(), *site, asked));
+  Coverage coverage = with_silences(recorded, snapshot.notices);
   TRY(add_dead_letters(call.cluster(), coverage));
   if (call.has("json")) return print_json([&](Document& out) { describe(out, coverage); });
   print_site_losses(coverage);

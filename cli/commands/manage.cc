@@ -32,15 +32,14 @@ Result<fleet::Labels> chosen_labels(const Call& call) {
 // An agent up to 0.7 does not know this question, and adds nothing.
 Status add_effects_on_alarms(Call& call, const Asker& asker, fleet::Question question, fleet::Answer& tried) {
   question.what = fleet::ask::entity_changes;
-  const auto changes = asker.ask(std::move(question));
-  TRY(changes);
-  if (!changes->ok) return Ok{};
-  if (!changes->text.empty()) {
-    const MappingEffects effects = effects_on_alarms(call, changes->text);
+  const auto changes = TAKE(asker.ask(std::move(question)));
+  if (!changes.ok) return Ok{};
+  if (!changes.text.empty()) {
+    const MappingEffects effects = effects_on_alarms(call, changes.text);
     tried.text += effects.lines;
     tried.verdict += '\n' + effects.summary;
   }
-  if (!changes->verdict.empty()) tried.verdict += '\n' + changes->verdict;
+  if (!changes.verdict.empty()) tried.verdict += '\n' + changes.verdict;
   return Ok{};
 }
 
@@ -60,17 +59,15 @@ Status print_site_answer(Call& call, const fleet::Answer& answer) {
 }
 
 Status ask_site(Call& call, fleet::Question question) {
-  const auto timeout = duration_flag(call, "wait", "30s");
-  TRY(timeout);
+  const auto timeout = TAKE(duration_flag(call, "wait", "30s"));
   TRY(call.connect());
   SiteLog log(call.cluster());
   const Signer signer(call.text("dir"));
   question.agent = call.words[0];
-  const Asker asker{call.cluster(), log, signer, *timeout};
-  auto answer = asker.ask(question);
-  TRY(answer);
-  if (question.what == fleet::ask::try_mapping) TRY(add_effects_on_alarms(call, asker, std::move(question), *answer));
-  return print_site_answer(call, *answer);
+  const Asker asker{call.cluster(), log, signer, timeout};
+  auto answer = TAKE(asker.ask(question));
+  if (question.what == fleet::ask::try_mapping) TRY(add_effects_on_alarms(call, asker, std::move(question), answer));
+  return print_site_answer(call, answer);
 }
 
 Status agent_logs(Call& call) { return ask_site(call, {.agent = {}, .what = std::string(fleet::ask::logs)}); }
@@ -80,30 +77,28 @@ Status agent_settings(Call& call) { return ask_site(call, {.agent = {}, .what = 
 Status agent_try(Call& call) {
   if (!call.has("mapping")) return Error{Code::invalid, "--mapping is required: a file, or the name of one that ships"};
   fleet::Question question{.agent = {}, .what = std::string(fleet::ask::try_mapping), .input = call.text("input")};
-  auto bundle = bundle_of_mapping(call.text("mapping"), question.mapping);
-  TRY(bundle);
-  question.bundle = std::move(*bundle);
+  auto bundle = TAKE(bundle_of_mapping(call.text("mapping"), question.mapping));
+  question.bundle = std::move(bundle);
   return ask_site(call, std::move(question));
 }
 
 // Labels decide who sees a building and who is told of its alarms.
 Status explain_labels(Call& call, const Snapshot& before, const std::vector<PlannedSite>& rows) {
-  auto change = SiteChange::begin(call, before);
-  TRY(change);
+  auto change = TAKE(SiteChange::begin(call, before));
   std::set<std::string> unlisted;
-  for (const auto& [agent, labels] : change->sites().labels()) unlisted.insert(agent);
+  for (const auto& [agent, labels] : change.sites().labels()) unlisted.insert(agent);
   for (const PlannedSite& site : rows) {
     unlisted.erase(site.row.agent);
-    if (!site.row.labels.empty() || change->sites().labels().contains(site.row.agent))
-      change->sites().set_labels(site.row.agent, std::make_shared<const fleet::Labels>(site.row.labels));
+    if (!site.row.labels.empty() || change.sites().labels().contains(site.row.agent))
+      change.sites().set_labels(site.row.agent, std::make_shared<const fleet::Labels>(site.row.labels));
   }
-  change->tell_effects();
+  change.tell_effects();
   if (!unlisted.empty())
     tell(
         printable(fmt::format("sites.csv has no row for {}. Their labels, viewers and alerts stay as they are; a row "
                               "with empty cells removes the labels.",
                               first_of({unlisted.begin(), unlisted.end()}))));
-  if (!call.has("dry-run")) change->record("edgelog fleet apply");
+  if (!call.has("dry-run")) change.record("edgelog fleet apply");
   return Ok{};
 }
 
@@ -114,17 +109,15 @@ Status fleet_apply(Call& call) {
   TRY(trial);
   TRY(timeout);
   TRY(labels);
-  const auto sites = read_fleet_folder(call.words[0]);
-  TRY(sites);
+  const auto sites = TAKE(read_fleet_folder(call.words[0]));
   TRY(call.connect());
   SiteLog log(call.cluster());
   const Signer signer(call.text("dir"));
-  const auto explain = [&](const Snapshot& before) { return explain_labels(call, before, *sites); };
-  const auto code = roll_out(*sites, {*labels, dry_run, call.has("allow-idle"), call.has("json"), explain},
-                             {call.cluster(), log, signer, *trial, *timeout, call.has("allow-loss")},
-                             {call.cluster(), log, signer, *timeout});
-  TRY(code);
-  call.exit_code = *code;
+  const auto explain = [&](const Snapshot& before) { return explain_labels(call, before, sites); };
+  const auto code = TAKE(roll_out(sites, {*labels, dry_run, call.has("allow-idle"), call.has("json"), explain},
+                                  {call.cluster(), log, signer, *trial, *timeout, call.has("allow-loss")},
+                                  {call.cluster(), log, signer, *timeout}));
+  call.exit_code = code;
   return Ok{};
 }
 

@@ -22,22 +22,19 @@ using Lines = std::vector<std::string>;
 
 // The environment's login is that of the old cluster, and must not be sent to the new one.
 Result<ClusterOptions> new_cluster_options(const Call& call, Duration timeout) {
-  const auto addresses = parse_addresses("BROKERS", call.words.at(0));
-  if (!addresses) return addresses.error();
+  const auto addresses = TAKE(parse_addresses("BROKERS", call.words.at(0)));
   config::KafkaProperties properties;
   if (call.has("new-kafka-config"))
     if (const Status read = config::read_kafka_file(call.text("new-kafka-config"), properties); !read)
       return Error{Code::invalid, read.error().what};
-  const auto security = io::read_kafka_security(properties);
-  if (!security) return security.error();
-  return ClusterOptions{*addresses, timeout, *security};
+  const auto security = TAKE(io::read_kafka_security(properties));
+  return ClusterOptions{addresses, timeout, security};
 }
 
 // A login is not shown the topics that it may not read, so they would pass for empty.
 Status check_sees_everything(Cluster& cluster, std::string_view which) {
-  const auto is_admin = importing::sees_all_topics(cluster);
-  TRY(is_admin);
-  if (*is_admin) return Ok{};
+  const auto is_admin = TAKE(importing::sees_all_topics(cluster));
+  if (is_admin) return Ok{};
   return Error{Code::denied,
                fmt::format("{} is no administrator of the {} cluster, and might miss settings; use a login "
                            "with the role admin",
@@ -59,9 +56,8 @@ void report_compaction(const std::vector<std::string>& topics, bool is_dry_run, 
 
 Status report_settings(Call& call, Cluster& to, Lines& lines) {
   const bool is_dry_run = call.has("dry-run");
-  const auto copy = migrating::SettingsCopy::plan(call.cluster(), to);
-  if (!copy) return copy.error();
-  const migrating::SettingsCopy::Summary& summary = copy->summary();
+  const auto copy = TAKE(migrating::SettingsCopy::plan(call.cluster(), to));
+  const migrating::SettingsCopy::Summary& summary = copy.summary();
   if (!summary.replaced.empty()) {
     const std::string loss =
         fmt::format("Later changes in the old cluster replace or remove what was set in the new one: {}.",
@@ -69,7 +65,7 @@ Status report_settings(Call& call, Cluster& to, Lines& lines) {
     if (!is_dry_run && !call.has("yes")) TRY(confirm(loss, "replace"));
     lines.push_back(loss);
   }
-  if (!is_dry_run) TRY(copy->write(to));
+  if (!is_dry_run) TRY(copy.write(to));
   if (!summary.copied.empty())
     lines.push_back(fmt::format("{} {}.", is_dry_run ? "Would copy" : "Copied", counts_text(summary.copied)));
   if (summary.removed > 0)
@@ -85,22 +81,18 @@ Status report_settings(Call& call, Cluster& to, Lines& lines) {
 
 // MirrorMaker gives events other offsets and producers, so they have to be found again.
 Status report_erasures(Cluster& to, Lines& lines) {
-  const auto hidden = erasing::hide_by_stored_requests(to);
-  TRY(hidden);
-  if (*hidden > 0)
-    lines.push_back(fmt::format("Hid {} in the new cluster.", plural(*hidden, "erased or undone event")));
+  const auto hidden = TAKE(erasing::hide_by_stored_requests(to));
+  if (hidden > 0) lines.push_back(fmt::format("Hid {} in the new cluster.", plural(hidden, "erased or undone event")));
   return Ok{};
 }
 
 Status report_history(Call& call, Cluster& to, Lines& lines) {
-  auto topics = migrating::hand_over_history(call.cluster(), to, call.has("dry-run"));
-  if (!topics) return topics.error();
-  if (topics->empty()) return Ok{};
+  auto topics = TAKE(migrating::hand_over_history(call.cluster(), to, call.has("dry-run")));
+  if (topics.empty()) return Ok{};
   lines.push_back(fmt::format(
-      "The history of {} goes on once a lake has read the old cluster to its end, and has moved.", joined(*topics)));
-  std::erase_if(*topics, [&](const std::string& topic) { return static_cast<bool>(to.topic(topic)); });
-  if (!topics->empty())
-    lines.push_back(fmt::format("The new cluster has yet to get these topics: {}.", joined(*topics)));
+      "The history of {} goes on once a lake has read the old cluster to its end, and has moved.", joined(topics)));
+  std::erase_if(topics, [&](const std::string& topic) { return static_cast<bool>(to.topic(topic)); });
+  if (!topics.empty()) lines.push_back(fmt::format("The new cluster has yet to get these topics: {}.", joined(topics)));
   return Ok{};
 }
 
@@ -145,9 +137,8 @@ Status report_users(Call& call, Cluster& to, Lines& lines) {
 
 Status migrate(Call& call) {
   TRY(call.connect());
-  const auto options = new_cluster_options(call, call.cluster().options().timeout);
-  if (!options) return options.error();
-  Cluster to(*options);
+  const auto options = TAKE(new_cluster_options(call, call.cluster().options().timeout));
+  Cluster to(options);
   if (const Status reached = to.refresh(); !reached)
     return Error{Code::io, reached.error().what + " (the new cluster; for TLS and a login, give --new-kafka-config)"};
   if (to.id() == call.cluster().id())

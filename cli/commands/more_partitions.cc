@@ -20,9 +20,8 @@ Result<std::string> effect_of_more_partitions(Cluster& cluster, const std::strin
                              "name it as the source's `topic`",
                              *source, topic, remedy)};
   if (is_compacted(settings)) {
-    const auto ranges = ranges_since(cluster, topic, at_start);
-    TRY(ranges);
-    if (std::ranges::any_of(*ranges, [](const Range& range) { return range.size() > 0; }))
+    const auto ranges = TAKE(ranges_since(cluster, topic, at_start));
+    if (std::ranges::any_of(ranges, [](const Range& range) { return range.size() > 0; }))
       return Error{
           Code::unsupported,
           fmt::format("{} is compacted, and has records. With more partitions, a key's old value would stay in "

@@ -82,11 +82,10 @@ Status check_name_text(std::string_view text, std::string_view what) {
 Result<NameSheet> read_name_sheet(const std::string& path, const std::string& encoding) {
   NameSheet sheet;
   const auto read_rows = [&](csv::TableFile& table) -> Status {
-    const auto columns = find_name_columns(table);
-    TRY(columns);
+    const auto columns = TAKE(find_name_columns(table));
     for (auto more = table.next(); !more || *more; more = table.next()) {
       TRY(more);
-      TRY(take_name_row(table, *columns, sheet));
+      TRY(take_name_row(table, columns, sheet));
     }
     return Ok{};
   };

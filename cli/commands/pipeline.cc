@@ -33,10 +33,9 @@ Status run_nested(const Call& outer, std::vector<std::string> words, const apply
 }
 
 Result<applying::Names> read_device_names(const std::string& path) {
-  const auto rows = read_name_sheet(path, "");
-  TRY(rows);
+  const auto rows = TAKE(read_name_sheet(path, ""));
   applying::Names names;
-  for (const auto& [key, row] : *rows) names[key] = {row.site, row.given};
+  for (const auto& [key, row] : rows) names[key] = {row.site, row.given};
   return names;
 }
 
@@ -113,11 +112,9 @@ Result<applying::Plan> settled_plan(const applying::Planning& planning) {
 }
 
 Status test_command(Call& call) {
-  const auto folder = applying::read_folder({call.words[0], call.text("sites")}, hooks_of(call));
-  TRY(folder);
-  const auto outcomes = applying::run_tests(*folder, call.has("update"));
-  TRY(outcomes);
-  for (const applying::TestOutcome& outcome : *outcomes) {
+  const auto folder = TAKE(applying::read_folder({call.words[0], call.text("sites")}, hooks_of(call)));
+  const auto outcomes = TAKE(applying::run_tests(folder, call.has("update")));
+  for (const applying::TestOutcome& outcome : outcomes) {
     if (outcome.failures.empty()) TRY(say(call, "passed", "ok      " + outcome.name));
     for (const std::string& failure : outcome.failures)
       TRY(say(call, "failed", fmt::format("FAILED  {}: {}", outcome.name, failure)));
@@ -128,16 +125,14 @@ Status test_command(Call& call) {
 
 Status plan_command(Call& call) {
   const applying::Hooks hooks = hooks_of(call);
-  const auto folder = applying::read_folder({call.words[0], call.text("sites"), connections_of(call)}, hooks);
-  TRY(folder);
+  const auto folder = TAKE(applying::read_folder({call.words[0], call.text("sites"), connections_of(call)}, hooks));
   if (const Status connected = call.connect(); !connected) return Error{Code::io, connected.error().what};
   const auto authority = authority_of(call);
   const applying::Installation installation{call.cluster(), call.text("root"),
                                             authority ? std::optional(*authority) : std::nullopt};
-  const auto plan = settled_plan({*folder, installation, hooks});
-  TRY(plan);
-  TRY(print_plan(call, *plan));
-  if (plan->has_drift()) call.exit_code = exit_drift;
+  const auto plan = TAKE(settled_plan({folder, installation, hooks}));
+  TRY(print_plan(call, plan));
+  if (plan.has_drift()) call.exit_code = exit_drift;
   return Ok{};
 }
 
@@ -152,13 +147,12 @@ Status agree_to_plan(const Call& call, const applying::Plan& plan) {
 }
 
 Status apply_folder(Call& call, const applying::Planning& planning, const applying::ApplyOptions& options) {
-  const auto plan = settled_plan(planning);
-  TRY(plan);
-  TRY(print_plan(call, *plan));
-  TRY(applying::check_at_sites(planning, *plan, options));
-  TRY(agree_to_plan(call, *plan));
-  call.concerned = "version " + plan->definition.digest();
-  const auto sentences = applying::carry_out(planning, *plan, options);
+  const auto plan = TAKE(settled_plan(planning));
+  TRY(print_plan(call, plan));
+  TRY(applying::check_at_sites(planning, plan, options));
+  TRY(agree_to_plan(call, plan));
+  call.concerned = "version " + plan.definition.digest();
+  const auto sentences = applying::carry_out(planning, plan, options);
   if (!sentences) return Error{Code::io, sentences.error().what};
   for (const std::string& sentence : *sentences) TRY(say(call, "applied", sentence));
   return Ok{};
@@ -166,45 +160,40 @@ Status apply_folder(Call& call, const applying::Planning& planning, const applyi
 
 Result<applying::Folder> folder_with_connections(const Call& call, const applying::Hooks& hooks) {
   const applying::FolderOptions options{call.words[0], call.text("sites"), connections_of(call)};
-  const auto paths = applying::define_connections(call.texts("connection"), options, hooks);
-  TRY(paths);
-  for (const std::string& path : *paths) TRY(say(call, "note", fmt::format("Wrote {}.", path)));
+  const auto paths = TAKE(applying::define_connections(call.texts("connection"), options, hooks));
+  for (const std::string& path : paths) TRY(say(call, "note", fmt::format("Wrote {}.", path)));
   return applying::read_folder(options, hooks);
 }
 
 Status apply_command(Call& call) {
-  const auto trial = duration_flag(call, "trial", "5m"), wait = duration_flag(call, "wait", "10m");
-  TRY(trial);
+  const auto trial = TAKE(duration_flag(call, "trial", "5m"), wait = duration_flag(call, "wait", "10m"));
   TRY(wait);
   const applying::Hooks hooks = hooks_of(call);
   if (io::file_exists(fmt::format("{}/etc/edgelog/{}", call.text("root"), worker::pause_file)))
     return Error{Code::locked, fmt::format("this server is {}", worker::pause_reason)};
   const Signer signer(enrol_folder_of(call));
   TRY(signer.sign({}));  // A missing sudo shows before anything is written.
-  const auto authority = authority_of(call);
-  TRY(authority);
-  const auto folder = folder_with_connections(call, hooks);
-  TRY(folder);
+  const auto authority = TAKE(authority_of(call));
+  const auto folder = TAKE(folder_with_connections(call, hooks));
   TRY(call.connect());
-  const applying::Installation installation{call.cluster(), call.text("root"), *authority};
-  return apply_folder(call, {*folder, installation, hooks},
-                      {signer, *trial, *wait, call.has("allow-idle"), call.has("allow-loss"), call.has("json")});
+  const applying::Installation installation{call.cluster(), call.text("root"), authority};
+  return apply_folder(call, {folder, installation, hooks},
+                      {signer, trial, *wait, call.has("allow-idle"), call.has("allow-loss"), call.has("json")});
 }
 
 Status pull_command(Call& call) {
-  const auto authority = authority_of(call);
-  TRY(authority);
+  const auto authority = TAKE(authority_of(call));
   TRY(call.connect());
-  const auto pulled = applying::read_for_pull({call.cluster(), call.text("root"), *authority}, call.has("with-names"));
-  TRY(pulled);
-  TRY(applying::write_pulled(*pulled, call.words[0], connections_of(call)));
-  for (const auto& [name, content] : pulled->connections)
+  const auto pulled =
+      TAKE(applying::read_for_pull({call.cluster(), call.text("root"), authority}, call.has("with-names")));
+  TRY(applying::write_pulled(pulled, call.words[0], connections_of(call)));
+  for (const auto& [name, content] : pulled.connections)
     TRY(say(
         call, "note",
         fmt::format("Wrote {}; copy it to the other servers.", pipeline::connection_path(connections_of(call), name))));
-  for (const std::string& note : pulled->notes) TRY(say(call, "note", note));
-  for (const std::string& part : pulled->left_out) call.tell_incomplete(printable("it lacks " + part));
-  return call.done(fmt::format("Wrote {} to {}.", plural(std::ssize(pulled->files), "file"), call.words[0]));
+  for (const std::string& note : pulled.notes) TRY(say(call, "note", note));
+  for (const std::string& part : pulled.left_out) call.tell_incomplete(printable("it lacks " + part));
+  return call.done(fmt::format("Wrote {} to {}.", plural(std::ssize(pulled.files), "file"), call.words[0]));
 }
 
 }  // namespace
@@ -213,10 +202,9 @@ Result<std::vector<std::string>> applied_lake_topics(Call& call) {
   const auto authority = authority_of(call);
   std::vector<std::string> topics;
   if (!authority) return topics;  // The workers of such a machine follow no pipeline.
-  const auto applied = applying::read_applied({call.cluster(), "", *authority});
-  TRY(applied);
-  if (!applied->newest) return topics;
-  for (const auto& [topic, ms] : applied->newest->lake) topics.push_back(topic);
+  const auto applied = TAKE(applying::read_applied({call.cluster(), "", *authority}));
+  if (!applied.newest) return topics;
+  for (const auto& [topic, ms] : applied.newest->lake) topics.push_back(topic);
   return topics;
 }
 

@@ -59,13 +59,12 @@ Status store_line(const text::Line& line, const LineFormat& format, Writer& writ
 Status store_input(const LineFormat& format, Writer& writer) {
   text::Lines lines(16 << 20);
   for (bool ended = false; !ended;) {
-    const auto bytes = read_input();
-    if (!bytes) return bytes.error();
-    ended = bytes->empty();
+    const auto bytes = TAKE(read_input());
+    ended = bytes.empty();
     if (ended)
       lines.end();
     else
-      lines.feed(*bytes);
+      lines.feed(bytes);
     for (text::Line line; lines.next(line);)
       if (!line.fault.empty() || !text::trim(line.text).empty()) TRY(store_line(line, format, writer));
     TRY(writer.flush());

@@ -71,13 +71,11 @@ Status add_connection_arguments(Call& call, QueryArguments& arguments) {
                                  .timeout = seconds(10),
                                  .kafka_config = call.text("kafka-config"),
                                  .local_login = true};
-  const auto login = login_file(settings);
-  if (!login) return login.error();
-  if (!login->empty()) arguments.push_back("--kafka-config=" + *login);
-  const auto options = cluster_options(settings);
-  if (!options) return options.error();
+  const auto login = TAKE(login_file(settings));
+  if (!login.empty()) arguments.push_back("--kafka-config=" + login);
+  const auto options = TAKE(cluster_options(settings));
   std::vector<std::string> brokers;
-  for (const Address& address : options->bootstrap) {
+  for (const Address& address : options.bootstrap) {
     const bool is_ipv6 = address.host.find(':') != std::string::npos;
     brokers.push_back(fmt::format("{}:{}", is_ipv6 ? '[' + address.host + ']' : address.host, address.port));
   }
@@ -104,11 +102,10 @@ Result<QueryZone> choose_zone(Call& call) {
 
 // The flags and the SQL get the same zone. Without one, edgelog-streams works in UTC and marks its times with a Z.
 Status add_zone_and_period(Call& call, QueryArguments& arguments) {
-  const auto zone = choose_zone(call);
-  TRY(zone);
-  TRY(add_query_period(call, zone->name, arguments));
-  if (zone->name != "UTC" || zone->origin.empty()) arguments.push_back("--zone=" + zone->name);
-  tell(printable(fmt::format("edgelog: times are in {}{}", zone->name, zone->origin)));
+  const auto zone = TAKE(choose_zone(call));
+  TRY(add_query_period(call, zone.name, arguments));
+  if (zone.name != "UTC" || zone.origin.empty()) arguments.push_back("--zone=" + zone.name);
+  tell(printable(fmt::format("edgelog: times are in {}{}", zone.name, zone.origin)));
   return Ok{};
 }
 

@@ -61,10 +61,9 @@ Status print_quota_json(const QuotaParty& party, const QuotaRates& rates) {
 
 Status quota_list(Call& call) {
   TRY(call.connect());
-  const auto all = read_quotas(call.cluster());
-  if (!all) return all.error();
+  const auto all = TAKE(read_quotas(call.cluster()));
   std::vector<Cells> table{{"USER", "CLIENT", "WRITE", "READ"}};
-  for (const auto& [party, rates] : *all) {
+  for (const auto& [party, rates] : all) {
     if (call.has("json")) TRY(print_quota_json(party, rates));
     table.push_back({party.user.empty() ? "-" : party.user, party.client.empty() ? "-" : party.client,
                      byte_rate_text(rates.write), byte_rate_text(rates.read)});
@@ -74,35 +73,32 @@ Status quota_list(Call& call) {
 }
 
 Status quota_set(Call& call) {
-  const auto party = named_party(call);
-  if (!party) return party.error();
+  const auto party = TAKE(named_party(call));
   QuotaRates change;
   TRY(read_byte_rate(call, "write", change.write));
   TRY(read_byte_rate(call, "read", change.read));
   if (change == QuotaRates{}) return Error{Code::invalid, "expected --write, --read or both"};
   TRY(call.connect());
-  TRY(change_quota(call.cluster(), *party, change));
+  TRY(change_quota(call.cluster(), party, change));
   std::vector<std::string> said;
   if (change.write != unknown) said.push_back("write " + byte_rate_text(change.write));
   if (change.read != unknown) said.push_back("read " + byte_rate_text(change.read));
-  return call.done(fmt::format("Set the quota of {} on each broker: {}", party_text(*party), joined(said)));
+  return call.done(fmt::format("Set the quota of {} on each broker: {}", party_text(party), joined(said)));
 }
 
 Status quota_remove(Call& call) {
-  const auto party = named_party(call);
-  if (!party) return party.error();
+  const auto party = TAKE(named_party(call));
   TRY(call.connect());
-  auto all = read_quotas(call.cluster());
-  if (!all) return all.error();
-  const QuotaRates& now = (*all)[*party];
+  auto all = TAKE(read_quotas(call.cluster()));
+  const QuotaRates& now = all[party];
   QuotaRates change;
   if (now.write != unknown && (call.has("write-only") || !call.has("read-only"))) change.write = 0;
   if (now.read != unknown && (call.has("read-only") || !call.has("write-only"))) change.read = 0;
   if (change == QuotaRates{})
     return Error{Code::not_found,
-                 fmt::format("{} has no such quota; `edgelog quota list` shows all", party_text(*party))};
-  TRY(change_quota(call.cluster(), *party, change));
-  return call.done("Removed the quota of " + party_text(*party));
+                 fmt::format("{} has no such quota; `edgelog quota list` shows all", party_text(party))};
+  TRY(change_quota(call.cluster(), party, change));
+  return call.done("Removed the quota of " + party_text(party));
 }
 
 }  // namespace edgelog::ops::cli

@@ -131,16 +131,14 @@ Result<std::map<std::string, std::string>> orders_to_sign(Cluster& cluster, cons
 Result<std::int64_t> sign_orders_again(Cluster& cluster, const Signer& signer, const std::string& former_pem) {
   const auto former = enrol::Key::from_public_pem(former_pem);
   if (!former) return Error{Code::io, "edgelog-enrol has not named the former key"};
-  const auto orders = orders_to_sign(cluster, *former);
-  TRY(orders);
-  if (orders->empty()) return std::int64_t{0};
+  const auto orders = TAKE(orders_to_sign(cluster, *former));
+  if (orders.empty()) return std::int64_t{0};
   std::vector<std::string> documents;
-  for (const auto& [key, document] : *orders) documents.push_back(document);
-  const auto signed_texts = signer.sign(documents);
-  TRY(signed_texts);
+  for (const auto& [key, document] : orders) documents.push_back(document);
+  const auto signed_texts = TAKE(signer.sign(documents));
   TableWriter table(cluster, std::string(fleet::sites_topic));
-  auto next = signed_texts->begin();
-  for (const auto& [key, document] : *orders) table.put(key, *next++);
+  auto next = signed_texts.begin();
+  for (const auto& [key, document] : orders) table.put(key, *next++);
   TRY(table.flush());
   return std::ssize(documents);
 }
@@ -149,29 +147,27 @@ Result<std::int64_t> sign_orders_again(Cluster& cluster, const Signer& signer, c
 Status sign_pipeline_again(Cluster& cluster, const backup::Path& root, const Signer& signer,
                            const std::string& former_pem) {
   TRY(enrol::refresh_workers_ca(root / "var/lib/edgelog-enrol"));
-  const auto applied = applying::read_applied({cluster, root.string(), enrol::Key::from_public_pem(former_pem)});
-  TRY(applied);
-  return applied->newest ? applying::write_definition(cluster, signer, *applied->newest) : Ok{};
+  const auto applied = TAKE(applying::read_applied({cluster, root.string(), enrol::Key::from_public_pem(former_pem)}));
+  return applied.newest ? applying::write_definition(cluster, signer, *applied.newest) : Ok{};
 }
 
 Status switch_to_new_ca(Call& call, const backup::Path& root, const Signer& signer) {
-  const auto switched = ca_step(signer, "switch");
-  TRY(switched);
-  const auto orders = sign_orders_again(call.cluster(), signer, switched->text("former"));
+  const auto switched = TAKE(ca_step(signer, "switch"));
+  const auto orders = sign_orders_again(call.cluster(), signer, switched.text("former"));
   if (!orders)
     return Error{Code::io, "the CA is replaced, but the orders are not signed again; repeat this command: " +
                                orders.error().what};
-  if (const Status done = sign_pipeline_again(call.cluster(), root, signer, switched->text("former")); !done)
+  if (const Status done = sign_pipeline_again(call.cluster(), root, signer, switched.text("former")); !done)
     return Error{Code::io,
                  "the CA is replaced, but the pipeline is not signed again; repeat this command: " + done.error().what};
   std::vector<std::string> lines{
       fmt::format("This server has a new CA, and has signed {} again.", plural(*orders, "order")),
       advice_on_backup(call, root), "To see who has moved: sudo edgelog agent enrolled"};
-  if (!switched->texts("server").empty()) {
+  if (!switched.texts("server").empty()) {
     lines.emplace_back("The other servers STILL ACCEPT the old CA. On each of them, within an hour:");
     call.exit_code = 3;
   }
-  for (const std::string& command : switched->texts("server")) lines.push_back("  " + command);
+  for (const std::string& command : switched.texts("server")) lines.push_back("  " + command);
   TRY(print_lines(call, lines));
   TRY(ca_step(signer, "end"));
   return Ok{};
@@ -180,25 +176,22 @@ Status switch_to_new_ca(Call& call, const backup::Path& root, const Signer& sign
 }  // namespace
 
 Status replace_ca_command(Call& call) {
-  const auto root = folder_flag(call, "root", "/");
-  TRY(root);
-  const backup::Path folder = *root / "var/lib/edgelog-enrol";
+  const auto root = TAKE(folder_flag(call, "root", "/"));
+  const backup::Path folder = root / "var/lib/edgelog-enrol";
   const io::OwnedDescriptor lock(::open(folder.c_str(), O_RDONLY | O_CLOEXEC));
   if (!lock) return Error{Code::io, io::system_error("open", folder).what + "; run this with sudo, on a server"};
   if (::flock(lock.get(), LOCK_EX | LOCK_NB) != 0) return Error{Code::locked, "another command is replacing the CA"};
   TRY(call.connect());
   const Signer signer(folder);
-  const auto survey = ca_step(signer, "survey");
-  TRY(survey);
-  if (survey->number("switched") != 0) {
+  const auto survey = TAKE(ca_step(signer, "survey"));
+  if (survey.number("switched") != 0) {
     tell("An earlier replacement was interrupted. This command finishes it, and makes no further CA.");
-    return call.has("dry-run") ? Ok{} : switch_to_new_ca(call, *root, signer);
+    return call.has("dry-run") ? Ok{} : switch_to_new_ca(call, root, signer);
   }
-  const auto agreed = agree_to_new_ca(call, *root, *survey);
-  TRY(agreed);
-  if (!*agreed) return Ok{};
+  const auto agreed = TAKE(agree_to_new_ca(call, root, survey));
+  if (!agreed) return Ok{};
   TRY(prepare_new_ca(call, signer));
-  return switch_to_new_ca(call, *root, signer);
+  return switch_to_new_ca(call, root, signer);
 }
 
 }  // namespace edgelog::ops::cli

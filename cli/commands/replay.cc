@@ -118,9 +118,8 @@ Status check_one_input(const Call& call, const replaying::Plan& plan) {
 
 // A login is not shown the topics that it may not read, so they would pass for empty.
 Status check_may_replay(Cluster& cluster) {
-  const auto is_admin = importing::sees_all_topics(cluster);
-  TRY(is_admin);
-  if (*is_admin) return Ok{};
+  const auto is_admin = TAKE(importing::sees_all_topics(cluster));
+  if (is_admin) return Ok{};
   return Error{Code::denied, "a replay needs a login with the role admin"};
 }
 
@@ -128,37 +127,33 @@ Result<replaying::SiteMappings> mappings_for_replay(Call& call) {
   call.bulk = true;
   TRY(call.connect());
   TRY(check_may_replay(call.cluster()));
-  const auto fleet = call.survey({.fleet = true, .losses = false});
-  TRY(fleet);
-  return replaying::SiteMappings::read(call.cluster(), *fleet, {call.text("mapping"), call.text("time-zone")});
+  const auto fleet = TAKE(call.survey({.fleet = true, .losses = false}));
+  return replaying::SiteMappings::read(call.cluster(), fleet, {call.text("mapping"), call.text("time-zone")});
 }
 
 Status preview_and_replay(Call& call, const replaying::Selection& selection, replaying::Remapper& remapper,
                           Duration wait) {
   ReplayLedger ledger(call.cluster());
   TRY(replaying::read_ledger(call.cluster(), ledger));
-  const auto plan = make_plan(call.cluster(), selection, ledger, remapper);
-  TRY(plan);
-  TRY(check_one_input(call, *plan));
-  show_replay_plan(call, *plan);
-  if (call.has("dry-run") || plan->letters == 0) return report_replay(call, *plan, {.obstacles = plan->obstacles});
-  TRY(agree_to_replay(call, *plan));
-  const auto replayed = carry_out(call.cluster(), *plan, ledger, remapper, wait);
+  const auto plan = TAKE(make_plan(call.cluster(), selection, ledger, remapper));
+  TRY(check_one_input(call, plan));
+  show_replay_plan(call, plan);
+  if (call.has("dry-run") || plan.letters == 0) return report_replay(call, plan, {.obstacles = plan.obstacles});
+  TRY(agree_to_replay(call, plan));
+  const auto replayed = carry_out(call.cluster(), plan, ledger, remapper, wait);
   if (!replayed) return Error{Code::io, replayed.error().what + ". The same command continues the replay"};
-  return report_replay(call, *plan, *replayed);
+  return report_replay(call, plan, *replayed);
 }
 
 Status replay_command(Call& call) {
-  const auto selection = selected_letters(call);
-  TRY(selection);
+  const auto selection = TAKE(selected_letters(call));
   const auto wait = config::parse_duration(call.text("wait", "1m"));
   if (!wait || *wait > seconds(86'400))
     return Error{Code::invalid,
                  fmt::format(R"(--wait: expected a duration of at most 1d, got "{}")", call.text("wait"))};
-  auto mappings = mappings_for_replay(call);
-  TRY(mappings);
-  replaying::Remapper remapper(call.cluster(), std::move(*mappings));
-  return preview_and_replay(call, *selection, remapper, *wait);
+  auto mappings = TAKE(mappings_for_replay(call));
+  replaying::Remapper remapper(call.cluster(), std::move(mappings));
+  return preview_and_replay(call, selection, remapper, *wait);
 }
 
 }  // namespace

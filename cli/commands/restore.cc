@@ -50,13 +50,12 @@ Result<backup::RestoreOptions> restore_options(const Call& call) {
   if (call.words.empty() ? call.has("join") == call.has("take-over") : call.has("join"))
     return Error{Code::invalid,
                  "restore expects a file or a bucket, or --take-over, or --join; see edgelog restore --help"};
-  const auto root = folder_flag(call, "root", "/"), data = folder_flag(call, "data", "");
-  if (!root) return root.error();
+  const auto root = TAKE(folder_flag(call, "root", "/"), data = folder_flag(call, "data", ""));
   if (!data) return data.error();
   std::int64_t node = -1;
   TRY(call.number("node", node, {0, 1'000'000}));
   backup::RestoreOptions options{call.words.empty() ? "" : call.words[0],
-                                 *root,
+                                 root,
                                  *data,
                                  node < 0 ? std::nullopt : std::optional(NodeId{static_cast<std::int32_t>(node)}),
                                  {.take_over = call.has("take-over")}};
@@ -216,10 +215,9 @@ Status carry_out_and_report(Call& call, const backup::RestoreOptions& options, b
   const restore::Plan promised = restoration.plan();
   const std::vector<std::string> promised_table = table_lines(restoration);
   const bool whole_server = options.root == "/" && options.data.empty();
-  const auto services = whole_server ? backup::stop_services() : std::vector<std::string>();
-  if (!services) return services.error();
+  const auto services = TAKE(whole_server ? backup::stop_services() : std::vector<std::string>());
   const auto report = carry_out_restore(call, restoration);
-  if (!report && !services->empty()) tell("These services stay stopped: " + joined(*services));
+  if (!report && !services.empty()) tell("These services stay stopped: " + joined(services));
   if (!report) return report.error();
 
   lines.push_back(options.joins() ? "This broker is empty, and copies the restored one."
@@ -234,9 +232,9 @@ Status carry_out_and_report(Call& call, const backup::RestoreOptions& options, b
     lines.insert(lines.end(), lakes.lines().begin(), lakes.lines().end());
     call.exit_code = 1;
   }
-  Status started = backup::start_services(*services);
-  if (started && !services->empty()) lines.push_back("Started: " + joined(*services) + ". Check: edgelog status");
-  for (std::string& line : next_steps(options, restoration, !services->empty())) lines.push_back(std::move(line));
+  Status started = backup::start_services(services);
+  if (started && !services.empty()) lines.push_back("Started: " + joined(services) + ". Check: edgelog status");
+  for (std::string& line : next_steps(options, restoration, !services.empty())) lines.push_back(std::move(line));
   TRY(print_lines(call, lines));
   return started;
 }
@@ -245,18 +243,17 @@ Status carry_out_and_report(Call& call, const backup::RestoreOptions& options, b
 
 Status restore_command(Call& call) {
   if (call.has("topic") || call.has("as")) return restore_topic_command(call);
-  const auto options = restore_options(call);
-  if (!options) return options.error();
-  if (call.words.empty() && options->choices.take_over) return take_over_command(call, options->root);
+  const auto options = TAKE(restore_options(call));
+  if (call.words.empty() && options.choices.take_over) return take_over_command(call, options.root);
   log::start("edgelog", log::Level::error);  // the store tells of each step
-  backup::Restoration restoration(*options, ByteProgress());
+  backup::Restoration restoration(options, ByteProgress());
   TRY(restoration.check());
   if (!restoration.plan().conflicts.empty()) return choice_needed(restoration.plan());
-  const Consequences consequences = consequences_of(*options, restoration);
+  const Consequences consequences = consequences_of(options, restoration);
   const auto agreed = consequences.agreed(call, "restore");
   if (!agreed || !*agreed) return agreed ? Status(Ok{}) : agreed.error();
   if (!consequences.asks(call) && !call.has("json")) TRY(print_lines(call, consequences.lines()));
-  return carry_out_and_report(call, *options, restoration,
+  return carry_out_and_report(call, options, restoration,
                               call.has("json") ? consequences.lines() : std::vector<std::string>());
 }
 

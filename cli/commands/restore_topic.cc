@@ -30,10 +30,9 @@ Result<backup::RestoreOptions> topic_restore_options(const Call& call) {
   if (is_dead_letter_topic(call.text("as")))
     return Error{Code::invalid,
                  "--as: the events of a topic with that name would count as dead letters; choose another"};
-  const auto root = folder_flag(call, "root", "/");
-  if (!root) return root.error();
+  const auto root = TAKE(folder_flag(call, "root", "/"));
   return backup::RestoreOptions{.file = call.words[0],
-                                .root = *root,
+                                .root = root,
                                 .data = {},
                                 .node = {},
                                 .remote = remote_flags(call),
@@ -91,10 +90,9 @@ std::string hidden_history_text(const std::string& name) {
 
 // Nothing else writes to the new topic, so its ends count its events.
 Status verify_copy(Cluster& cluster, const std::string& name, std::int64_t promised) {
-  const auto ends = offsets_at(cluster, name, at_end);
-  if (!ends) return ends.error();
+  const auto ends = TAKE(offsets_at(cluster, name, at_end));
   std::int64_t events = 0;
-  for (const std::int64_t end : *ends) events += end;
+  for (const std::int64_t end : ends) events += end;
   if (events == promised) return Ok{};
   return Error{Code::io,
                fmt::format("it has {}, and the plan promised {}", plural(events, "event"), count_text(promised))};
@@ -108,14 +106,13 @@ Status hide_erased_in_copy(Cluster& cluster, const std::string& name) {
 }  // namespace
 
 Status restore_topic_command(Call& call) {
-  const auto options = topic_restore_options(call);
-  if (!options) return options.error();
+  const auto options = TAKE(topic_restore_options(call));
   const std::string topic = call.text("topic"), name = call.text("as");
   call.bulk = true;
   TRY(call.connect());
   Cluster& cluster = call.cluster();
   TRY(check_name_is_free(cluster, name));
-  backup::SavedTopic saved(*options, ByteProgress());
+  backup::SavedTopic saved(options, ByteProgress());
   TRY(saved.open(topic));
   Consequences consequences = consequences_of_copy(topic, name, saved.summary());
   if (name == topic && KeptTopics(cluster).find(name)) consequences.warn(hidden_history_text(name));

@@ -26,8 +26,7 @@ struct SentCommand {
 
 // Returns how long the topic's commands may wait, or nothing if this login may not read the declarations.
 Result<std::optional<Duration>> check_declared(Cluster& cluster, const std::string& name) {
-  const auto topic = cluster.topic(name);
-  if (!topic) return topic.error();
+  const auto topic = TAKE(cluster.topic(name));
   const Error undeclared{Code::io, fmt::format("topic {0} is not for commands; `edgelog topic set {0} --commands 1m` "
                                                "declares it",
                                                name)};
@@ -38,7 +37,7 @@ Result<std::optional<Duration>> check_declared(Cluster& cluster, const std::stri
       wait = (*declaration)->wait;
     }
   }
-  if (topic->partitions.size() != 1) return undeclared;
+  if (topic.partitions.size() != 1) return undeclared;
   if (cluster.topic(uplink::outcomes_topic)) return wait;
   return Error{Code::io, fmt::format("{0}. If it is for commands, this login needs to read their outcomes: `edgelog "
                                      "user add USER --role reader --topics {1}`",
@@ -63,8 +62,7 @@ Result<SentCommand> store_command(Cluster& cluster, const std::vector<std::strin
 Status read_outcomes(Cluster& cluster, std::vector<Range>& ranges, const SentCommand& sent,
                      std::optional<fleet::CommandOutcome>& found) {
   const std::string topic(uplink::outcomes_topic);
-  const auto ends = offsets_at(cluster, topic, at_end);
-  if (!ends) return ends.error();
+  const auto ends = TAKE(offsets_at(cluster, topic, at_end));
   const Reader::Visit take = [&](const EventView& record) {
     if (record.key() != sent.key || record.header(send_correlation_header) != sent.correlation) return true;
     const auto outcome = fleet::read_outcome(record.value());
@@ -74,8 +72,8 @@ Status read_outcomes(Cluster& cluster, std::vector<Range>& ranges, const SentCom
     return true;
   };
   Reader reader(cluster);
-  for (std::size_t i = 0; i < std::min(ranges.size(), ends->size()); ++i)
-    for (ranges[i].to = (*ends)[i]; ranges[i].size() > 0;) TRY(reader.read_retrying(topic, ranges[i], take));
+  for (std::size_t i = 0; i < std::min(ranges.size(), ends.size()); ++i)
+    for (ranges[i].to = ends[i]; ranges[i].size() > 0;) TRY(reader.read_retrying(topic, ranges[i], take));
   return Ok{};
 }
 
@@ -124,17 +122,14 @@ Status run_send(Call& call) {
   if (!given_wait)
     return Error{Code::invalid, fmt::format("--wait: expected a duration such as 30s, got \"{}\"", call.text("wait"))};
   TRY(call.connect());
-  const auto topic_wait = check_declared(call.cluster(), call.words[0]);
-  if (!topic_wait) return topic_wait.error();
-  auto ranges = ranges_since(call.cluster(), std::string(uplink::outcomes_topic), at_end);
-  if (!ranges) return ranges.error();
-  const auto sent = store_command(call.cluster(), call.words);
-  if (!sent) return sent.error();
+  const auto topic_wait = TAKE(check_declared(call.cluster(), call.words[0]));
+  auto ranges = TAKE(ranges_since(call.cluster(), std::string(uplink::outcomes_topic), at_end));
+  const auto sent = TAKE(store_command(call.cluster(), call.words));
   const Duration wait = call.has("wait") ? *given_wait
-                        : *topic_wait    ? Duration{(*topic_wait)->value() + server_needs.value()}
+                        : topic_wait     ? Duration{topic_wait->value() + server_needs.value()}
                                          : undeclared_wait;
-  const auto outcome = await_outcome(call.cluster(), std::move(*ranges), *sent, wait);
-  return outcome ? print_outcome(call, *sent, *outcome) : outcome.error();
+  const auto outcome = await_outcome(call.cluster(), std::move(ranges), sent, wait);
+  return outcome ? print_outcome(call, sent, *outcome) : outcome.error();
 }
 
 }  // namespace

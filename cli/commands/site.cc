@@ -43,8 +43,7 @@ void print_site_agents(const SiteSummary& site, const Snapshot& snapshot) {
 }  // namespace
 
 Status site_list(Call& call) {
-  const auto snapshot = call.survey({.fleet = true, .losses = false});
-  TRY(snapshot);
+  const auto snapshot = TAKE(call.survey({.fleet = true, .losses = false}));
   const auto cells = [](const SiteSummary& site) -> Cells {
     return {site.name,
             label(site.state_name()),
@@ -54,14 +53,13 @@ Status site_list(Call& call) {
             or_dash(building_labels(*site.building)),
             or_dash(joined(site.dangers))};
   };
-  return call.print_list(summarize_sites(*snapshot), "-urgency",
+  return call.print_list(summarize_sites(snapshot), "-urgency",
                          {"SITE", "STATE", "AGENTS", "ALARMS", "DEVICES", "LABELS", "DANGER"}, cells);
 }
 
 Status site_describe(Call& call) {
-  const auto snapshot = call.survey({.fleet = true, .losses = false});
-  TRY(snapshot);
-  const auto site = summarize_site(*snapshot, call.words[0]);
+  const auto snapshot = TAKE(call.survey({.fleet = true, .losses = false}));
+  const auto site = summarize_site(snapshot, call.words[0]);
   if (!site)
     return Error{Code::not_found, fmt::format("there is no site \"{}\"; `edgelog site list` shows all", call.words[0])};
   const auto all_viewers = read_viewers(call.cluster());
@@ -77,7 +75,7 @@ Status site_describe(Call& call) {
                {"Devices", site_devices_text(*site)},
                {"Labels", or_dash(building_labels(*site->building))},
                {"Viewers", all_viewers ? or_dash(joined(viewers)) : "Unknown: " + all_viewers.error().what}});
-  print_site_agents(*site, *snapshot);
+  print_site_agents(*site, snapshot);
   return Ok{};
 }
 

@@ -21,11 +21,10 @@ Status check_agent_names(const std::vector<std::string>& names) {
 
 Status assign_site(Call& call, const Snapshot& before, const std::string& cause) {
   const std::string site = call.text("site");
-  auto change = SiteChange::begin(call, before);
-  TRY(change);
-  for (const std::string& agent : call.words) change->sites().assign(agent, site, io::wall_now().value());
-  change->tell_effects();
-  if (change->sites().labels().size() < before.site_register->labels().size())
+  auto change = TAKE(SiteChange::begin(call, before));
+  for (const std::string& agent : call.words) change.sites().assign(agent, site, io::wall_now().value());
+  change.tell_effects();
+  if (change.sites().labels().size() < before.site_register->labels().size())
     tell(
         printable(fmt::format("The labels stay with the former site. Correct the agent's row in sites.csv before the "
                               "next `edgelog fleet apply`, which gives them to {}.",
@@ -35,26 +34,25 @@ Status assign_site(Call& call, const Snapshot& before, const std::string& cause)
       if (std::ranges::count(call.words, other) == 0)
         tell(printable(
             fmt::format("{0} also serves {1}. If it is replaced, run `edgelog agent forget {0}`.", other, site)));
-  return call.has("dry-run") ? Ok{} : change->store(cause);
+  return call.has("dry-run") ? Ok{} : change.store(cause);
 }
 
 // Without --site, the new machine reports its own setting, which is its name by default.
 Status explain_default_sites(Call& call, const Snapshot& before) {
-  auto change = SiteChange::begin(call, before);
-  TRY(change);
+  auto change = TAKE(SiteChange::begin(call, before));
   for (const std::string& agent : call.words) {
-    const Assignment* present = change->sites().present(agent);
+    const Assignment* present = change.sites().present(agent);
     if (present && present->site != agent) {
       tell(
           printable(fmt::format("{} serves {}. Unless the new machine has that as its setting `site`, invite it with "
                                 "--site, or viewers will not see its events.",
                                 agent, present->site)));
-    } else if (!present && change->sites().knows(agent)) {
+    } else if (!present && change.sites().knows(agent)) {
       tell(fmt::format("{} has served a site before. If it reports its own name as its site:", agent));
-      change->sites().assign(agent, agent, io::wall_now().value());
+      change.sites().assign(agent, agent, io::wall_now().value());
     }
   }
-  change->tell_effects();
+  change.tell_effects();
   return Ok{};
 }
 
@@ -111,9 +109,8 @@ Status place_invited(Call& call) {
   const bool has_site = !call.text("site").empty();
   if (has_site) TRY(check_site_name(call.text("site")));
   TRY(call.connect());
-  const auto before = call.survey({.fleet = true, .losses = false});
-  TRY(before);
-  TRY(has_site ? assign_site(call, *before, "edgelog agent invite") : explain_default_sites(call, *before));
+  const auto before = TAKE(call.survey({.fleet = true, .losses = false}));
+  TRY(has_site ? assign_site(call, before, "edgelog agent invite") : explain_default_sites(call, before));
   return call.has("dry-run") ? call.done("This was a dry run, so nobody is invited.") : Ok{};
 }
 
@@ -121,10 +118,9 @@ Status agent_move(Call& call) {
   const std::string &agent = call.words[0], site = call.text("site");
   TRY(check_agent_names(call.words));
   TRY(check_site_name(site));
-  const auto before = call.survey({.fleet = true, .losses = false});
-  TRY(before);
-  TRY(assign_site(call, *before, "edgelog agent move"));
-  const Agent* known = find_named(before->agents, agent);
+  const auto before = TAKE(call.survey({.fleet = true, .losses = false}));
+  TRY(assign_site(call, before, "edgelog agent move"));
+  const Agent* known = find_named(before.agents, agent);
   if (!known)
     tell(fmt::format("edgelog: warning: no agent {} has connected yet", agent));
   else if (known->health && known->reported_site() != site)

@@ -60,35 +60,32 @@ Status clear_watch_topic(Call& call) {
   const auto watchers = read_group(call.cluster(), watch_group);
   if (watchers && !watchers->members.empty())
     return Error{Code::locked, "`edgelog watch` is running and writes this topic; stop it first"};
-  const auto keys = keys_of_watcher(call.cluster());
-  TRY(keys);
-  const std::string records = plural(std::ssize(*keys), "record") + " of `edgelog watch` from " + watch_topic;
+  const auto keys = TAKE(keys_of_watcher(call.cluster()));
+  const std::string records = plural(std::ssize(keys), "record") + " of `edgelog watch` from " + watch_topic;
   Consequences consequences;
   consequences.warn(fmt::format("This removes {}. {}.", records, what_stays));
   const auto agreed = consequences.agreed(call, watch_topic);
   if (!agreed || !*agreed) return agreed ? Status(Ok{}) : agreed.error();
   TableWriter writer(call.cluster(), watch_topic);
-  for (const std::string& key : *keys) writer.put(key, std::nullopt);
+  for (const std::string& key : keys) writer.put(key, std::nullopt);
   TRY(writer.flush());
   return call.done(fmt::format("Removed {}. {}", records, what_stays));
 }
 
 Status site_rebuild(Call& call) {
-  const auto before = call.survey({.fleet = true, .history = true, .losses = false});
-  TRY(before);
-  auto change = SiteChange::begin(call, *before);
-  TRY(change);
-  if (!change->sites().is_lost())
+  const auto before = TAKE(call.survey({.fleet = true, .history = true, .losses = false}));
+  auto change = TAKE(SiteChange::begin(call, before));
+  if (!change.sites().is_lost())
     return Error{Code::exists, "the record of the agents' sites is not lost; `edgelog agent move` changes it"};
-  change->sites().rebuild(before->agents, before->at_ms);
-  const std::vector<Building> served = change->sites().buildings();
-  const std::set<std::string> unserved = unserved_sites(served, *before);
-  for (const std::string& site : unserved) change->sites().keep_listed(site);
-  change->tell_effects();
+  change.sites().rebuild(before.agents, before.at_ms);
+  const std::vector<Building> served = change.sites().buildings();
+  const std::set<std::string> unserved = unserved_sites(served, before);
+  for (const std::string& site : unserved) change.sites().keep_listed(site);
+  change.tell_effects();
   const auto agreed = consequences_of_rebuild(served, unserved).agreed(call, "rebuild");
   if (!agreed || !*agreed) return agreed ? Status(Ok{}) : agreed.error();
-  TRY(change->store("edgelog site rebuild"));
-  const std::int64_t sites = std::ssize(change->sites().buildings());
+  TRY(change.store("edgelog site rebuild"));
+  const std::int64_t sites = std::ssize(change.sites().buildings());
   return call.done(
       fmt::format("Recorded {}. The events of former agents stay hidden from viewers", plural(sites, "site")),
       {{"sites", sites}});

@@ -77,15 +77,13 @@ Result<bool> take_over_history(Consequences& consequences, Call& call) {
 
 Status await_lapse_of_claims(const std::function<Result<WallMillis>()>& in_use_until) {
   constexpr int poll_ms = 500;
-  const auto first = in_use_until();
-  if (!first) return first.error();
-  if (const std::int64_t left_ms = first->value() - io::wall_now().value(); left_ms > 0)
+  const auto first = TAKE(in_use_until());
+  if (const std::int64_t left_ms = first.value() - io::wall_now().value(); left_ms > 0)
     tell(fmt::format("Another cluster used this bucket a moment ago. Waiting {} to see whether it still runs.",
                      duration_text(left_ms + 1000)));
-  for (WallMillis until = *first; until > WallMillis{0}; ::poll(nullptr, 0, poll_ms)) {
-    const auto now = in_use_until();
-    if (!now) return now.error();
-    if ((until = *now) > *first)
+  for (WallMillis until = first; until > WallMillis{0}; ::poll(nullptr, 0, poll_ms)) {
+    const auto now = TAKE(in_use_until());
+    if ((until = now) > first)
       return Error{
           Code::io,
           "the cluster whose history this would take over is still running. Stop it first; or, if it cannot be "

@@ -52,13 +52,13 @@ void print_tier(const Topic& topic, const std::vector<std::string>& problems) {
 
 Result<std::vector<Topic>> survey_topics(Call& call, const std::string& only,
                                          std::vector<std::string>* bucket_problems = nullptr) {
-  auto snapshot = call.survey({.sizes = !call.has("names"), .groups = !call.has("names"), .time_lag = false}, only);
-  if (!snapshot) return snapshot.error();
-  if (!call.has("names")) add_recent_rates(call.cluster(), snapshot->topics, snapshot->at_ms);
-  for (const Node& node : snapshot->nodes)
+  auto snapshot =
+      TAKE(call.survey({.sizes = !call.has("names"), .groups = !call.has("names"), .time_lag = false}, only));
+  if (!call.has("names")) add_recent_rates(call.cluster(), snapshot.topics, snapshot.at_ms);
+  for (const Node& node : snapshot.nodes)
     for (const std::string& problem : node.bucket_problem)
       if (bucket_problems != nullptr) bucket_problems->push_back(fmt::format("node {}: {}", node.id.value(), problem));
-  return std::move(snapshot->topics);
+  return std::move(snapshot.topics);
 }
 
 Result<SettingChanges> wanted_settings(const Call& call) {
@@ -148,11 +148,10 @@ Status keep_what_has_expired(const Cluster& like, const std::string& name, const
   if (!changes_what_is_kept(changes) || like.topic(name)->internal()) return Ok{};
   Cluster cluster(like.options());
   TRY(cluster.refresh());
-  const auto until_ms = log_expired_until_ms(cluster, name);
-  TRY(until_ms);
-  if (*until_ms == 0) return Ok{};
+  const auto until_ms = TAKE(log_expired_until_ms(cluster, name));
+  if (until_ms == 0) return Ok{};
   Status kept = importing::grant_undone_rights(cluster);
-  if (kept) kept = write_expiry_mark(cluster, name, *until_ms);
+  if (kept) kept = write_expiry_mark(cluster, name, until_ms);
   if (kept) return Ok{};
   return Error{kept.error().code, "cannot record what the present retention has deleted: " + kept.error().what};
 }
@@ -167,11 +166,10 @@ std::string expiring_events_text(Cluster& cluster, const std::string& topic, std
 
 Status topic_list(Call& call) {
   if (call.has("deleted")) return topic_list_deleted(call);
-  const auto topics = survey_topics(call, "");
-  if (!topics) return topics.error();
-  if (call.has("names")) return call.print_list(*topics, "name", topic_head(), topic_cells);
+  const auto topics = TAKE(survey_topics(call, ""));
+  if (call.has("names")) return call.print_list(topics, "name", topic_head(), topic_cells);
   const KeptTopics lakes(call.cluster());
-  const auto in_log_ms = oldest_events_ms(call.cluster(), *topics);
+  const auto in_log_ms = oldest_events_ms(call.cluster(), topics);
   Cells head = topic_head();
   head.emplace_back("SINCE");
   const auto cells = [&](const Topic& topic) {
@@ -179,7 +177,7 @@ Status topic_list(Call& call) {
     all.push_back(lakes.reach_text(topic.name, in_log_ms.at(topic.name)));
     return all;
   };
-  return call.print_list<Topic>(*topics, "name", std::move(head), cells, [&](Document& out, const Topic& topic) {
+  return call.print_list<Topic>(topics, "name", std::move(head), cells, [&](Document& out, const Topic& topic) {
     out.put("oldest_ms", lakes.oldest_ms(topic.name, in_log_ms.at(topic.name)).value_or(unknown));
     if (const auto kept = lakes.find(topic.name))
       out.put("lake_retention_ms", kept->retention_ms > 0 ? kept->retention_ms : unknown);
@@ -188,18 +186,16 @@ Status topic_list(Call& call) {
 
 Status topic_describe(Call& call) {
   std::vector<std::string> bucket_problems;
-  const auto topics = survey_topics(call, call.words[0], &bucket_problems);
-  if (!topics) return topics.error();
-  const Topic& topic = topics->front();
-  const auto settings = topic_settings(call.cluster(), topic.name);
-  if (!settings) return settings.error();
+  const auto topics = TAKE(survey_topics(call, call.words[0], &bucket_problems));
+  const Topic& topic = topics.front();
+  const auto settings = TAKE(topic_settings(call.cluster(), topic.name));
   const auto wait = topic.partitions.size() == 1 ? wait_of_commands(call.cluster(), topic.name) : std::nullopt;
   if (call.has("json"))
     return print_json([&](Document& out) {
       describe_fully(out, topic);
       if (wait) out.put("commands_wait_ms", to_millis(*wait));
       out.put_texts("bucket_troubles", bucket_problems);
-      out.put_rows("settings", *settings);
+      out.put_rows("settings", settings);
     });
   print_table({topic_head(), topic_cells(topic)});
   if (wait) print_line("\nIt is for commands, which may wait " + duration_text(to_millis(*wait)) + ".");
@@ -211,8 +207,7 @@ Status topic_describe(Call& call) {
   print_line("");
   print_table(std::move(partitions));
   std::vector<Cells> table{{"SETTING", "VALUE", "SOURCE"}};
-  for (const TopicSetting& row : *settings)
-    table.push_back({row.name, row.value, row.overridden ? "topic" : "default"});
+  for (const TopicSetting& row : settings) table.push_back({row.name, row.value, row.overridden ? "topic" : "default"});
   print_line("");
   print_table(std::move(table));
   return Ok{};
@@ -225,9 +220,8 @@ Status topic_create(Call& call) {
   std::int64_t partitions = -1, replicas = -1;
   TRY(call.number("partitions", partitions, {1, 100'000}));
   TRY(call.number("replicas", replicas, {1, 100}));
-  const auto settings = wanted_settings(call);
-  if (!settings) return settings.error();
-  const NewTopic wanted{name, static_cast<std::int32_t>(partitions), static_cast<std::int16_t>(replicas), *settings};
+  const auto settings = TAKE(wanted_settings(call));
+  const NewTopic wanted{name, static_cast<std::int32_t>(partitions), static_cast<std::int16_t>(replicas), settings};
   if (call.has("commands")) return create_command_topic(call, wanted);
   TRY(call.connect());
   Status created = create_topic(call.cluster(), wanted);
@@ -246,42 +240,39 @@ Status topic_create(Call& call) {
 Status topic_set(Call& call) {
   if (call.has("commands")) return set_commands(call);
   const std::string& name = call.words[0];
-  const auto changes = wanted_settings(call);
-  if (!changes) return changes.error();
-  if (changes->empty() && !call.has("partitions"))
+  const auto changes = TAKE(wanted_settings(call));
+  if (changes.empty() && !call.has("partitions"))
     return Error{Code::invalid, "expected --retention, --partitions or KEY=VALUE"};
-  if (name == watch_topic && changes->contains("cleanup.policy") && changes->at("cleanup.policy") != "compact")
+  if (name == watch_topic && changes.contains("cleanup.policy") && changes.at("cleanup.policy") != "compact")
     return Error{Code::invalid, name + " must stay compacted, because it records which agent serves which site"};
   TRY(call.connect(name));
   const std::int64_t present = std::ssize(call.cluster().topic(name)->partitions);
   std::int64_t partitions = present;
   TRY(call.number("partitions", partitions, {present, 100'000}));
-  if (present == 1) TRY(check_change_spares_commands(call.cluster(), name, partitions, *changes));
-  const auto settings = topic_settings(call.cluster(), name);
-  if (!settings) return settings.error();
+  if (present == 1) TRY(check_change_spares_commands(call.cluster(), name, partitions, changes));
+  const auto settings = TAKE(topic_settings(call.cluster(), name));
   const auto of_keys =
-      partitions > present ? effect_of_more_partitions(call.cluster(), name, *settings) : std::string();
-  TRY(of_keys);
+      TAKE(partitions > present ? effect_of_more_partitions(call.cluster(), name, settings) : std::string());
 
   // Counting may wait for the bucket, and a script that has agreed already does not read the count.
   Consequences consequences = call.has("yes") && !call.has("dry-run")
                                   ? Consequences()
-                                  : consequences_of_changes(call.cluster(), name, *settings, *changes);
-  if (partitions > present) consequences.warn(*of_keys + " More partitions cannot be undone.");
-  const std::string of_lakes = changes_what_is_kept(*changes) ? KeptTopics(call.cluster()).on_change(name) : "";
+                                  : consequences_of_changes(call.cluster(), name, settings, changes);
+  if (partitions > present) consequences.warn(of_keys + " More partitions cannot be undone.");
+  const std::string of_lakes = changes_what_is_kept(changes) ? KeptTopics(call.cluster()).on_change(name) : "";
   if (!of_lakes.empty()) consequences.tell(of_lakes);
   const auto agreed = consequences.agreed(call, name);
   if (!agreed || !*agreed) return agreed ? Status(Ok{}) : agreed.error();
   const WallMillis began = io::wall_now();
   std::vector<std::string> told;
-  for (const auto& [key, value] : *changes) told.push_back(fmt::format("{} is {}", key, setting_text(key, value)));
-  TRY(keep_what_has_expired(call.cluster(), name, *changes));
-  if (!changes->empty()) TRY(change_settings(call.cluster(), name, *changes));
+  for (const auto& [key, value] : changes) told.push_back(fmt::format("{} is {}", key, setting_text(key, value)));
+  TRY(keep_what_has_expired(call.cluster(), name, changes));
+  if (!changes.empty()) TRY(change_settings(call.cluster(), name, changes));
   if (partitions > present) TRY(add_partitions(call.cluster(), name, static_cast<std::int32_t>(partitions)));
   if (call.has("partitions")) told.push_back(plural(partitions, "partition"));
   return call.done(fmt::format("Changed topic {}: {}", name, joined(told)) +
-                   (ends_tiering(*settings, *changes) ? set_aside_text(call.cluster(), name, began) : "") +
-                   next_sentences(*of_keys + (of_keys->empty() || of_lakes.empty() ? "" : " ") + of_lakes));
+                   (ends_tiering(settings, changes) ? set_aside_text(call.cluster(), name, began) : "") +
+                   next_sentences(of_keys + (of_keys.empty() || of_lakes.empty() ? "" : " ") + of_lakes));
 }
 
 Status topic_delete(Call& call) {

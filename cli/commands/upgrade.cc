@@ -18,10 +18,9 @@ Result<enrol::Key> read_release_key(const Call& call) {
   constexpr std::string_view how =
       "`openssl genpkey -algorithm EC -pkeyopt ec_paramgen_curve:P-256 -out release.key` makes one";
   if (!call.has("key")) return Error{Code::invalid, fmt::format("--key is required: the secret release key; {}", how)};
-  const auto pem = read_given_file(call.text("key"));
-  TRY(pem);
-  if (auto key = enrol::Key::from_private_pem(*pem); key && key->is_p256()) return std::move(*key);
-  if (pem->find("ENCRYPTED") != std::string::npos)
+  const auto pem = TAKE(read_given_file(call.text("key")));
+  if (auto key = enrol::Key::from_private_pem(pem); key && key->is_p256()) return std::move(*key);
+  if (pem.find("ENCRYPTED") != std::string::npos)
     return Error{Code::invalid, "--key: the key has a passphrase; pass it as --key <(openssl pkey -in FILE)"};
   return Error{Code::invalid, fmt::format("--key: expected a secret key on the curve P-256, in PEM format; {}", how)};
 }
@@ -58,11 +57,10 @@ Status withdraw_upgrades(Call& call) {
   SiteLog log(call.cluster());
   TRY(log.read_on());
   TRY(log.refresh_online());
-  const auto agents = chosen_agents(call, log.snapshot());
-  TRY(agents);
+  const auto agents = TAKE(chosen_agents(call, log.snapshot()));
   Outcomes outcomes;
   std::vector<std::string> ordered;
-  for (const std::string& agent : *agents) {
+  for (const std::string& agent : agents) {
     auto outcome = withdrawal_outcome(log.site(agent));
     if (!outcome) continue;
     outcomes[agent] = call.has("dry-run") ? SiteOutcome{"planned", outcome->reason} : std::move(*outcome);
@@ -88,12 +86,10 @@ Status withdraw_upgrades(Call& call) {
 }  // namespace
 
 Status fleet_sign(Call& call) {
-  const auto key = read_release_key(call);
-  TRY(key);
-  auto archives = read_archives(call.words);
-  TRY(archives);
-  for (Archive& archive : *archives) {
-    sign_archive(archive, *key);
+  const auto key = TAKE(read_release_key(call));
+  auto archives = TAKE(read_archives(call.words));
+  for (Archive& archive : archives) {
+    sign_archive(archive, key);
     const std::string path = archive.path + std::string(signature_suffix);
     TRY(io::replace_file(path, archive.signed_release + '\n', 0644));
     const fleet::Release& signed_one = archive.release;
@@ -114,12 +110,10 @@ Status fleet_sign(Call& call) {
 Status fleet_upgrade(Call& call) {
   if (call.has("withdraw")) return withdraw_upgrades(call);
   if (call.words.empty()) return Error{Code::invalid, "expected the archives of the new version, or --withdraw"};
-  const auto trial = duration_flag(call, "trial", "5m"), timeout = duration_flag(call, "wait", "10m");
-  TRY(trial);
+  const auto trial = TAKE(duration_flag(call, "trial", "5m"), timeout = duration_flag(call, "wait", "10m"));
   TRY(timeout);
-  const auto archives = read_upgrade_archives(call.words);
-  TRY(archives);
-  const std::string& version = archives->newest.front().release.version.number;
+  const auto archives = TAKE(read_upgrade_archives(call.words));
+  const std::string& version = archives.newest.front().release.version.number;
   call.concerned = "version " + version;
   TRY(call.connect());
   SiteLog log(call.cluster());
@@ -127,25 +121,23 @@ Status fleet_upgrade(Call& call) {
   if (!call.has("dry-run")) TRY(signer.sign({}));  // a missing sudo shows before the question
   TRY(log.read_on());
   TRY(log.refresh_online());
-  const auto agents = chosen_agents(call, log.snapshot());
-  TRY(agents);
-  const auto plan = plan_upgrade(*agents, *archives, {call.cluster(), log}, call.has("skip-failed"));
-  TRY(plan);
+  const auto agents = TAKE(chosen_agents(call, log.snapshot()));
+  const auto plan = TAKE(plan_upgrade(agents, archives, {call.cluster(), log}, call.has("skip-failed")));
 
   RolloutTally tally(call.has("json"));
-  tally.add("before", plan->turns.settled);
-  if (!plan->turns.stop.empty()) tally.say(plan->turns.stop);
-  if (!plan->sites.empty())
-    for (const std::string& line : upgrade_costs(*plan, log)) tally.say(line);
-  if (!plan->turns.called_off.empty())
-    tally.say(plural(std::ssize(plan->turns.called_off), "open order") + " of earlier commands will be withdrawn.");
+  tally.add("before", plan.turns.settled);
+  if (!plan.turns.stop.empty()) tally.say(plan.turns.stop);
+  if (!plan.sites.empty())
+    for (const std::string& line : upgrade_costs(plan, log)) tally.say(line);
+  if (!plan.turns.called_off.empty())
+    tally.say(plural(std::ssize(plan.turns.called_off), "open order") + " of earlier commands will be withdrawn.");
   TRY(flush_output());
   if (call.has("dry-run")) {
-    tally.add("dry run", planned_outcomes(*plan));
+    tally.add("dry run", planned_outcomes(plan));
   } else {
-    if (!plan->sites.empty() && !call.has("yes"))
+    if (!plan.sites.empty() && !call.has("yes"))
       TRY(confirm("A site that has passed its trial cannot be sent back to an older version.", version));
-    TRY(roll_out_upgrade(*plan, {call.cluster(), log, signer, *trial, *timeout}, call.has("allow-idle"), tally));
+    TRY(roll_out_upgrade(plan, {call.cluster(), log, signer, trial, *timeout}, call.has("allow-idle"), tally));
   }
   call.exit_code = tally.finish();
   return Ok{};

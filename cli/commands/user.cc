@@ -153,9 +153,8 @@ Status check_viewer(Cluster& cluster, const std::string& name, const Rights& rig
 // On Apache Kafka, only Deny rules keep a user's wildcards away from the audit trail.
 Status add_trail_denials(Cluster& cluster, const std::string& name, UserChange& change) {
   if (name == "*" || !cluster.topic(audit::topic)) return Ok{};
-  const auto is_protected = brokers_protect_trail(cluster);
-  if (!is_protected) return is_protected.error();
-  if (*is_protected) return Ok{};
+  const auto is_protected = TAKE(brokers_protect_trail(cluster));
+  if (is_protected) return Ok{};
   const Rights denials = trail_denials(rights_after(change));
   change.added.merge(without(denials, change.before.rights));
   for (const Right& right : without(change.before.rights, denials))
@@ -165,9 +164,8 @@ Status add_trail_denials(Cluster& cluster, const std::string& name, UserChange& 
 
 // The console writes a caretaker's acts with its own login. One from 0.5 lacks the rights.
 Status let_consoles_act(Cluster& cluster) {
-  const auto users = read_users(cluster);
-  TRY(users);
-  for (const auto& [name, user] : *users) {
+  const auto users = TAKE(read_users(cluster));
+  for (const auto& [name, user] : users) {
     const UserChange change{.before = user, .added = missing_act_rights(user.rights)};
     if (change.added.empty()) continue;
     TRY(change_user(cluster, name, change));
@@ -208,25 +206,23 @@ Result<UserChange> prepare_change(Call& call, const Rights& wanted) {
   TRY(add_trail_denials(cluster, name, change));
   if (name != "*") protect_own_topics(wanted, rights_after(change), change);
   if (name != "*" && cluster.topic(lake::erasures_topic)) erasing::keep_requests_private(change);
-  const auto others = protect_offers(cluster, name, wanted, change);
-  if (!others) return others.error();
-  if (!others->empty())
+  const auto others = TAKE(protect_offers(cluster, name, wanted, change));
+  if (!others.empty())
     tell(printable(fmt::format("Added ACLs on {} for {}, so that readers find lakes and only lakes write there.",
-                               lakes_topic, joined(*others))));
+                               lakes_topic, joined(others))));
   return change;
 }
 
 // A misspelt site or topic is no error, since it may come later. Without `edgelog watch`, nobody may have recorded the
 // agents' sites yet, and a viewer must not depend on what they report later.
 Status record_sites_for(Cluster& cluster, const Scope& scope) {
-  const auto all = survey_and_store_sites(cluster);
-  TRY(all);
-  if (all->site_register->is_lost())
+  const auto all = TAKE(survey_and_store_sites(cluster));
+  if (all.site_register->is_lost())
     tell("edgelog: warning: the record of the agents' sites is lost; see `edgelog site rebuild --dry-run`");
-  else if (view_of(*all, scope).snapshot.buildings.empty())
+  else if (view_of(all, scope).snapshot.buildings.empty())
     tell("edgelog: warning: no agent matches these sites yet");
   for (const std::string& pattern : scope.topics)
-    if (std::ranges::none_of(all->topics, [&](const Topic& topic) { return matches_pattern(pattern, topic.name); }))
+    if (std::ranges::none_of(all.topics, [&](const Topic& topic) { return matches_pattern(pattern, topic.name); }))
       tell(printable("edgelog: warning: no topic matches " + pattern + " yet"));
   return Ok{};
 }
@@ -283,11 +279,10 @@ void warn_of_scram(const std::string& name) {
 
 Status user_list(Call& call) {
   TRY(call.connect());
-  const auto users = read_users(call.cluster());
-  if (!users) return users.error();
+  const auto users = TAKE(read_users(call.cluster()));
   std::vector<Cells> table;
   if (!call.has("json") && !call.has("names")) table.push_back({"USER", "PASSWORD", "READS", "WRITES", "GROUPS"});
-  for (const auto& [name, user] : *users) {
+  for (const auto& [name, user] : users) {
     if (call.has("json"))
       TRY(print_user_json(name, user));
     else if (call.has("names"))
@@ -305,15 +300,14 @@ Status user_list(Call& call) {
 }
 
 Status user_describe(Call& call) {
-  const auto user = existing_user(call);
-  if (!user) return user.error();
-  if (call.has("json")) return print_user_json(call.words[0], *user);
-  print_line(printable(fmt::format("{}: {} password, {}", call.words[0], user->mechanisms.empty() ? "no" : "has a",
-                                   plural(std::ssize(user->rights), "ACL"))));
-  if (const std::string scope = scope_text(user->rights); !scope.empty())
+  const auto user = TAKE(existing_user(call));
+  if (call.has("json")) return print_user_json(call.words[0], user);
+  print_line(printable(fmt::format("{}: {} password, {}", call.words[0], user.mechanisms.empty() ? "no" : "has a",
+                                   plural(std::ssize(user.rights), "ACL"))));
+  if (const std::string scope = scope_text(user.rights); !scope.empty())
     print_line(printable("The console shows it " + scope));
   std::map<Cells, std::vector<std::string>> operations;
-  for (const Right& right : user->rights)
+  for (const Right& right : user.rights)
     operations[{resource_text(right.resource), right.pattern(), right.host, right.allowed ? "allow" : "deny"}]
         .push_back(operation_text(right.operation));
   std::vector<Cells> table{{"RESOURCE", "NAME", "HOST", "PERMISSION", "OPERATIONS"}};
@@ -331,15 +325,13 @@ bool needs_undone_rights(Cluster& cluster) {
 
 Status user_add(Call& call) {
   const std::string& name = call.words[0];
-  auto wanted = wanted_rights(call);
-  if (!wanted) return wanted.error();
+  auto wanted = TAKE(wanted_rights(call));
   TRY(call.await_cluster());
-  if (needs_undone_rights(call.cluster())) wanted->merge(importing::missing_undone_rights(*wanted));
-  auto prepared = prepare_change(call, *wanted);
-  if (!prepared) return prepared.error();
-  UserChange& change = *prepared;
+  if (needs_undone_rights(call.cluster())) wanted.merge(importing::missing_undone_rights(wanted));
+  auto prepared = TAKE(prepare_change(call, wanted));
+  UserChange& change = prepared;
   const std::string scope = scope_text(rights_after(change));
-  if (const auto added = scope_of(*wanted)) TRY(prepare_scope(call.cluster(), *added));
+  if (const auto added = scope_of(wanted)) TRY(prepare_scope(call.cluster(), *added));
 
   const bool sets_password =
       call.has("password-file") || (change.before.mechanisms.empty() && !call.has("no-password"));
@@ -355,7 +347,7 @@ Status user_add(Call& call) {
                                 scope.empty() ? "" : ". The console shows it " + scope),
                     *password));
   return await_user(call.cluster(), name, [&](const User& now) {
-    return without(*wanted, now.rights).empty() && without(change.removed, now.rights) == change.removed &&
+    return without(wanted, now.rights).empty() && without(change.removed, now.rights) == change.removed &&
            (!sets_password || now.mechanisms.size() >= 2);
   });
 }
@@ -364,23 +356,21 @@ Status user_password(Call& call) {
   TRY(existing_user(call));
   const std::string file = call.text("password-file");
   const bool given = !file.empty() && config::read_secret(file);
-  const auto password = choose_password(call);
-  if (!password) return password.error();
-  TRY(set_password(call.cluster(), call.words[0], *password));
+  const auto password = TAKE(choose_password(call));
+  TRY(set_password(call.cluster(), call.words[0], password));
   if (given)
     return call.done(fmt::format("Set the password of {} to the one in {}; for a random one, delete that file first",
                                  call.words[0], file));
-  return print_outcome(call, "Changed the password of " + call.words[0], *password);
+  return print_outcome(call, "Changed the password of " + call.words[0], password);
 }
 
 Status user_remove(Call& call) {
   const std::string& name = call.words[0];
-  const auto user = existing_user(call);
-  if (!user) return user.error();
+  const auto user = TAKE(existing_user(call));
   TRY(call.confirmed(fmt::format("This removes user {} with {}. Programs that log in as it stop working.", name,
-                                 plural(std::ssize(user->rights), "ACL"))));
-  if (!user->mechanisms.empty()) TRY(remove_password(call.cluster(), name));
-  TRY(remove_rights(call.cluster(), name, user->rights));
+                                 plural(std::ssize(user.rights), "ACL"))));
+  if (!user.mechanisms.empty()) TRY(remove_password(call.cluster(), name));
+  TRY(remove_rights(call.cluster(), name, user.rights));
   TRY(await_user(call.cluster(), name, [](const User& now) { return now == User{}; }));
   return call.done("Removed user " + name);
 }

@@ -21,16 +21,15 @@ Cells worker_cells(const Worker& worker, std::int64_t now_ms) {
 }
 
 Status worker_list(Call& call) {
-  const auto snapshot = survey_with_jobs(call, {.time_lag = false});
-  if (!snapshot) return snapshot.error();
+  const auto snapshot = TAKE(survey_with_jobs(call, {.time_lag = false}));
   std::vector<Cells> table;
   if (!call.has("json") && !call.has("names"))
     table.push_back({"WORKER", "STATE", "WATCHED", "HOST", "LAST HEARD", "CONNECTORS AND QUERIES"});
-  for (const Worker& worker : snapshot->workers) {
+  for (const Worker& worker : snapshot.workers) {
     if (call.has("json"))
       TRY(print_json([&](Document& out) { describe(out, worker); }));
     else
-      table.push_back(call.has("names") ? Cells{worker.name} : worker_cells(worker, snapshot->at_ms));
+      table.push_back(call.has("names") ? Cells{worker.name} : worker_cells(worker, snapshot.at_ms));
   }
   print_table(std::move(table));
   return Ok{};
@@ -77,13 +76,12 @@ std::vector<Command> worker_commands() {
 // clang-format on
 
 Result<Snapshot> survey_with_jobs(Call& call, SurveyParts parts) {
-  const auto listed = call.has("workers")
-                          ? parse_addresses("--workers", call.text("workers"))
-                          : registered_workers({call.text("brokers"), {}, call.text("kafka-config"), true});
-  if (!listed) return listed.error();
+  const auto listed =
+      TAKE(call.has("workers") ? parse_addresses("--workers", call.text("workers"))
+                               : registered_workers({call.text("brokers"), {}, call.text("kafka-config"), true}));
   parts.groups = parts.workers = true;
   auto snapshot = call.survey(parts);
-  if (snapshot) ask_workers(*listed, *snapshot);
+  if (snapshot) ask_workers(listed, *snapshot);
   return snapshot;
 }
 

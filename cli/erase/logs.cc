@@ -40,9 +40,8 @@ Result<FoundByTopic> search_topics(Cluster& cluster, const LogSearch& search, bo
   FoundByTopic found;
   for (const Topic& topic : std::vector(cluster.topics())) {
     if (!may_have_erased_events(topic.name) || requests_for(topic.name, search.requests).empty()) continue;
-    auto in_topic = search_topic(cluster, search, topic.name, are_sent);
-    TRY(in_topic);
-    found[topic.name] = std::move(*in_topic);
+    auto in_topic = TAKE(search_topic(cluster, search, topic.name, are_sent));
+    found[topic.name] = std::move(in_topic);
   }
   return found;
 }
@@ -74,9 +73,8 @@ Status hide_events(Cluster& cluster, const LogSearch& search, Hidden& hidden) {
   const auto is_hidden = [](const auto& entry) { return entry.second.shown.empty(); };
   for (int round = 1;; ++round) {
     TRY(cluster.retrying([&cluster] { return cluster.refresh(); }));
-    auto found = search_topics(cluster, search, true);
-    TRY(found);
-    hidden.last = std::move(*found);
+    auto found = TAKE(search_topics(cluster, search, true));
+    hidden.last = std::move(found);
     if (round == searches_max || std::ranges::all_of(hidden.last, is_hidden)) return Ok{};
     TRY(list_shown(cluster, hidden));
   }

@@ -56,13 +56,11 @@ struct QueryProgress {
 
 Result<QueryProgress> read_query_progress(Cluster& cluster, const std::string& query) {
   const std::string name = std::string(cli::query_group_prefix) + query;
-  auto group = read_group(cluster, name);
-  TRY(group);
-  const auto texts = read_offset_metadata(cluster, name);
-  TRY(texts);
-  QueryProgress progress{.has_instance = !group->members.empty(), .positions = std::move(group->positions)};
-  for (const auto& [topic, metadata] : *texts)
-    if (const auto stored = json::Object::parse(metadata); stored && std::ranges::count(group->topics, topic) > 0)
+  auto group = TAKE(read_group(cluster, name));
+  const auto texts = TAKE(read_offset_metadata(cluster, name));
+  QueryProgress progress{.has_instance = !group.members.empty(), .positions = std::move(group.positions)};
+  for (const auto& [topic, metadata] : texts)
+    if (const auto stored = json::Object::parse(metadata); stored && std::ranges::count(group.topics, topic) > 0)
       progress.add(*stored);
   return progress;
 }
@@ -92,9 +90,8 @@ class QueryWait {
     std::vector<QueryOutcome> outcomes;
     while (!waiting_.empty()) {
       AwaitedQuery query = take_next();
-      auto outcome = settle(query);
-      TRY(outcome);
-      outcomes.push_back(std::move(*outcome));
+      auto outcome = TAKE(settle(query));
+      outcomes.push_back(std::move(outcome));
     }
     return outcomes;
   }
@@ -103,11 +100,10 @@ class QueryWait {
   Status find_queries() {
     std::vector<AwaitedQuery> all;
     for (const cli::QueryLink& link : lakes_.queries()) {
-      auto progress = read_query_progress(cluster_, link.name);
-      TRY(progress);
-      TopicNames inputs = progress->tables;
+      auto progress = TAKE(read_query_progress(cluster_, link.name));
+      TopicNames inputs = progress.tables;
       inputs.insert(link.from.begin(), link.from.end());
-      all.push_back({link, std::move(*progress), std::move(inputs)});
+      all.push_back({link, std::move(progress), std::move(inputs)});
     }
     TopicNames reached(withdrawal_.topics.begin(), withdrawal_.topics.end());
     const auto is_reached = [&](const AwaitedQuery& query) { return query.reads_any(reached); };
@@ -160,16 +156,14 @@ class QueryWait {
   }
 
   Result<Goal> goal_of(const AwaitedQuery& query, const ChainState& state) {
-    const auto entries = read_undone_entries(cluster_);
-    TRY(entries);
+    const auto entries = TAKE(read_undone_entries(cluster_));
     Goal goal;
-    for (const ListedEntry& listed : *entries)
+    for (const ListedEntry& listed : entries)
       if (state.origins.contains(listed.entry.topic) || listed.entry.topic == query.link.to) add_to_goal(listed, goal);
     for (const std::string& topic : query.link.from) {
       if (!chains_.contains(topic) || !cluster_.topic(topic)) continue;
-      auto ranges = whole_log(cluster_, topic);
-      TRY(ranges);
-      goal.corrections[topic] = std::move(*ranges);
+      auto ranges = TAKE(whole_log(cluster_, topic));
+      goal.corrections[topic] = std::move(ranges);
     }
     return goal;
   }
@@ -189,9 +183,8 @@ class QueryWait {
   Result<std::string> await(AwaitedQuery& query, const Goal& goal) {
     const std::string& name = query.link.name;
     for (Instant last_seen = begun_; goal.obeyed > 0; cluster_.pause(query_poll_period)) {
-      auto progress = read_query_progress(cluster_, name);
-      TRY(progress);
-      query.progress = std::move(*progress);
+      auto progress = TAKE(read_query_progress(cluster_, name));
+      query.progress = std::move(progress);
       if (has_reached(query.progress, goal)) break;
       if (query.progress.is_outdated) return std::string("upgrade its edgelog-streams, and repeat this command");
       const Instant now = io::boottime_now();
@@ -224,17 +217,15 @@ class QueryWait {
 
   // No query hears of events that neither the log nor a lake has.
   Result<StalePeriod> beyond_reach(const AwaitedQuery& query, const std::string& topic, const Goal& goal) {
-    const auto partitions = read_partitions(cluster_, topic);
-    TRY(partitions);
-    const std::int64_t log_from = log_complete_since_ms(cluster_, *partitions);
+    const auto partitions = TAKE(read_partitions(cluster_, topic));
+    const std::int64_t log_from = log_complete_since_ms(cluster_, partitions);
     StalePeriod stale = beyond_log(query.progress, topic, goal, log_from);
     if (!withdrawal_.import.empty()) return stale;
     if (query.progress.began > log_from && lakes_.with_table(topic).empty()) return stale;
     const lake::Selection selection{.from_ms = std::max<std::int64_t>(withdrawal_.from_ms, 1),
                                     .to_ms = withdrawal_.to_ms};
-    const auto history = History::open(cluster_, topic, selection, Prefer::log);
-    TRY(history);
-    for (const MissingPeriod& period : history->missing())
+    const auto history = TAKE(History::open(cluster_, topic, selection, Prefer::log));
+    for (const MissingPeriod& period : history.missing())
       if (period.kind == MissingPeriod::Kind::expired || period.kind == MissingPeriod::Kind::hole)
         stale.add({std::max(period.from_ms, withdrawal_.from_ms), std::min(period.to_ms, withdrawal_.to_ms)});
     return stale;
@@ -246,9 +237,8 @@ class QueryWait {
     for (const std::string& topic : query.link.from) {
       if (chains_.contains(topic) || !cluster_.topic(topic) || std::ranges::count(withdrawal_.topics, topic) == 0)
         continue;
-      const auto beyond = beyond_reach(query, topic, goal);
-      TRY(beyond);
-      stale.add(*beyond);
+      const auto beyond = TAKE(beyond_reach(query, topic, goal));
+      stale.add(beyond);
     }
     return stale;
   }
@@ -280,30 +270,27 @@ class QueryWait {
     if (query.progress.has_windows) return Ok{};
     const bool is_only_writer = std::ranges::count(lakes_.queries(), topic, &cli::QueryLink::to) == 1;
     const auto times =
-        hide_derived_results(cluster_, query.link, goal.entries, is_only_writer && query.progress.stale.empty());
-    TRY(times);
-    if (!times->empty()) stale.add({*times->begin(), *times->rbegin() + 1});
+        TAKE(hide_derived_results(cluster_, query.link, goal.entries, is_only_writer && query.progress.stale.empty()));
+    if (!times.empty()) stale.add({*times.begin(), *times.rbegin() + 1});
     return Ok{};
   }
 
   Result<QueryOutcome> settle(AwaitedQuery& query) {
     ChainState state = inherited_by(query);
-    const auto goal = goal_of(query, state);
-    TRY(goal);
-    const auto obstacle = state.waits_for.empty() ? await(query, *goal)
-                                                  : Result<std::string>("it waits for the query " + state.waits_for);
-    TRY(obstacle);
-    if (goal->obeyed > 0 && obstacle->empty()) TRY(hide_results_of(query, *goal, state.stale));
-    const auto stale = stale_results_of(query, *goal);
-    TRY(stale);
-    state.stale.add(*stale);
+    const auto goal = TAKE(goal_of(query, state));
+    const auto obstacle =
+        TAKE(state.waits_for.empty() ? await(query, goal)
+                                     : Result<std::string>("it waits for the query " + state.waits_for));
+    if (goal.obeyed > 0 && obstacle.empty()) TRY(hide_results_of(query, goal, state.stale));
+    const auto stale = TAKE(stale_results_of(query, goal));
+    state.stale.add(stale);
     ChainState& passed = chains_[query.link.to];
     passed.origins.merge(state.origins);
     passed.stale.add(state.stale);
-    if (obstacle->empty()) return outcome_with(query.link, state.stale);
+    if (obstacle.empty()) return outcome_with(query.link, state.stale);
     passed.waits_for = state.waits_for.empty() ? query.link.name : state.waits_for;
     return QueryOutcome{QueryState::not_done, query.link.name,
-                        fmt::format("The query {} has not computed its results again", query.link.name), *obstacle};
+                        fmt::format("The query {} has not computed its results again", query.link.name), obstacle};
   }
 
   Cluster& cluster_;

@@ -29,14 +29,12 @@ Status add_times_in_file(const Archive& archive, const lake::DataFile& file, lak
                          UndoneEntry& period) {
   std::vector<std::size_t> columns(archive.columns().size());
   std::iota(columns.begin(), columns.end(), 0);
-  const auto pieces = archive.pieces(file);
-  TRY(pieces);
-  for (const lake::Piece& piece : *pieces) {
-    const auto rows = archive.read(piece, columns);
-    TRY(rows);
-    const std::vector<lake::Eraser::Match> matches = eraser.find(archive.columns(), *rows);
-    for (std::size_t row = 0; row < rows->count; ++row)
-      if (matches[row] == lake::Eraser::Match::named) add_times_of_row(*rows, row, period);
+  const auto pieces = TAKE(archive.pieces(file));
+  for (const lake::Piece& piece : pieces) {
+    const auto rows = TAKE(archive.read(piece, columns));
+    const std::vector<lake::Eraser::Match> matches = eraser.find(archive.columns(), rows);
+    for (std::size_t row = 0; row < rows.count; ++row)
+      if (matches[row] == lake::Eraser::Match::named) add_times_of_row(rows, row, period);
   }
   return Ok{};
 }
@@ -46,13 +44,12 @@ Status add_times_in_lake(Cluster& cluster, const lake::Request& request, UndoneE
   lake::Selection selection;
   if (request.from) selection.from_ms = request.from->value();
   if (request.to) selection.to_ms = request.to->value();
-  const auto archive = Archive::open(cluster, request.topic, selection, Prefer::lake);
-  TRY(archive);
-  if (!archive->has_table() && archive->missing()) return archive->missing()->error();
+  const auto archive = TAKE(Archive::open(cluster, request.topic, selection, Prefer::lake));
+  if (!archive.has_table() && archive.missing()) return archive.missing()->error();
   lake::Eraser eraser({{request, {.all_rows = true}}});
   std::int64_t searched = 0;
-  for (const lake::DataFile& file : archive->files()) {
-    TRY(add_times_in_file(*archive, file, eraser, period));
+  for (const lake::DataFile& file : archive.files()) {
+    TRY(add_times_in_file(archive, file, eraser, period));
     show_progress(fmt::format("Searched {} of the table {}", plural(++searched, "file"), request.topic));
   }
   return Ok{};
@@ -94,9 +91,8 @@ Status list_lake_periods(Cluster& cluster, const cli::Lakes& lakes, const std::v
 }
 
 Status release_lake_periods(Cluster& cluster, cli::Lakes& lakes) {
-  auto entries = read_undone_entries(cluster);
-  TRY(entries);
-  for (ListedEntry& listed : *entries) {
+  auto entries = TAKE(read_undone_entries(cluster));
+  for (ListedEntry& listed : entries) {
     UndoneEntry& period = listed.entry;
     if (period.kind != UndoneEntry::Kind::awaited_period) continue;
     TRY(lakes.topic().catch_up());

@@ -14,8 +14,7 @@ namespace {
 Status visit_whole_topic(Cluster& cluster, const std::string& topic, const std::function<void(const EventView&)>& take,
                          bool with_hidden = false) {
   if (!cluster.topic(topic)) return Ok{};
-  auto ranges = whole_log(cluster, topic);
-  TRY(ranges);
+  auto ranges = TAKE(whole_log(cluster, topic));
   Reader reader(cluster, Reader::Isolation::uncommitted);
   if (with_hidden) reader.share(TakenBack());
   std::int64_t count = 0;
@@ -24,7 +23,7 @@ Status visit_whole_topic(Cluster& cluster, const std::string& topic, const std::
     take(record);
     return true;
   };
-  for (Range& range : *ranges)
+  for (Range& range : ranges)
     while (range.size() > 0) {
       TRY(reader.read_retrying(topic, range, visit));
       show_progress(fmt::format("Searched {} of {}", plural(count, "record"), topic));

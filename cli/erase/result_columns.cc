@@ -25,10 +25,9 @@ using QueryOrigins = std::set<ColumnOrigin>;
 using WritersByTopic = std::map<std::string, std::vector<QueryOrigins>>;
 
 Result<QueryOrigins> read_origins(Cluster& cluster, const std::string& query) {
-  const auto texts = read_offset_metadata(cluster, std::string(cli::query_group_prefix) + query);
-  TRY(texts);
+  const auto texts = TAKE(read_offset_metadata(cluster, std::string(cli::query_group_prefix) + query));
   QueryOrigins origins;
-  for (const auto& [topic, metadata] : *texts)
+  for (const auto& [topic, metadata] : texts)
     if (const auto stored = json::Object::parse(metadata))
       for (const std::string& entry : text::split(stored->text("origins", json::Object::no_limit), ','))
         origins.insert({entry.substr(0, entry.find('=')), topic, entry.substr(entry.find('=') + 1)});
@@ -83,8 +82,7 @@ ColumnsByTopic follow_field(const WritersByTopic& writers, const std::vector<std
 // The newest result of each batch names its query. Markers of transactions may follow it.
 Result<bool> ends_with_results(Cluster& cluster, const std::string& topic) {
   constexpr std::int64_t last_offsets = 16;
-  auto ranges = whole_log(cluster, topic);
-  TRY(ranges);
+  auto ranges = TAKE(whole_log(cluster, topic));
   Reader reader(cluster, Reader::Isolation::uncommitted);
   reader.share(TakenBack());
   bool has_result = false;
@@ -92,7 +90,7 @@ Result<bool> ends_with_results(Cluster& cluster, const std::string& topic) {
     has_result |= !record.header("edgelog.query").empty() || !record.header("edgelog.writer").empty();
     return true;
   };
-  for (Range& range : *ranges)
+  for (Range& range : ranges)
     for (range.from = std::max(range.from, range.to - last_offsets); range.size() > 0 && !has_result;)
       TRY(reader.read_retrying(topic, range, visit));
   return has_result;
@@ -106,9 +104,8 @@ Result<CarryingColumns> follow_fields(Cluster& cluster, const std::vector<cli::Q
   WritersByTopic writers;
   for (const cli::QueryLink& query : queries) {
     if (std::ranges::count(downstream, query.to) == 0) continue;
-    auto origins = read_origins(cluster, query.name);
-    TRY(origins);
-    writers[query.to].push_back(std::move(*origins));
+    auto origins = TAKE(read_origins(cluster, query.name));
+    writers[query.to].push_back(std::move(origins));
   }
   CarryingColumns columns;
   for (const std::string& field : fields) {

@@ -45,12 +45,10 @@ Rights rules_for_sinks(const Rights& rights, bool is_everybody) {
 }
 
 Status add_rules(Cluster& cluster, Rights (*rules_for)(const Rights&, bool)) {
-  const auto is_controlled = importing::has_access_control(cluster);
-  TRY(is_controlled);
-  if (!*is_controlled) return Ok{};
-  const auto users = read_users(cluster);
-  TRY(users);
-  for (const auto& [name, user] : *users) {
+  const auto is_controlled = TAKE(importing::has_access_control(cluster));
+  if (!is_controlled) return Ok{};
+  const auto users = TAKE(read_users(cluster));
+  for (const auto& [name, user] : users) {
     const UserChange change{.before = user, .added = rules_for(user.rights, name == "*")};
     if (change.added.empty()) continue;
     TRY(change_user(cluster, name, change));

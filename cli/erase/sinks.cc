@@ -117,9 +117,8 @@ bool SinkWait::has_members(const std::string& sink) const {
 // Kafka Connect names its groups likewise. A webhook that is down has nothing to delete, and obeys when it starts.
 Result<bool> SinkWait::must_answer(const Group& group, const std::string& sink) {
   if (!group.members.empty() && announced(sink) != nullptr) return true;
-  const auto stored = read_offset_metadata(cluster_, group.name);
-  TRY(stored);
-  return std::ranges::count(*stored, text::database_sink_metadata, &OffsetMetadata::text) > 0;
+  const auto stored = TAKE(read_offset_metadata(cluster_, group.name));
+  return std::ranges::count(stored, text::database_sink_metadata, &OffsetMetadata::text) > 0;
 }
 
 void SinkWait::add_copy(const std::string& sink, const std::string& topic, std::string step) {
@@ -134,12 +133,11 @@ Status SinkWait::add_consumer(const Group& group, const std::string& topic) {
     return Ok{};
   }
   const std::string sink = group.name.substr(lake::group_prefix.size());
-  const auto answers = must_answer(group, sink);
-  TRY(answers);
+  const auto answers = TAKE(must_answer(group, sink));
   // A group keeps its offsets in a topic that its sink no longer reads.
   const Job* const job = group.members.empty() ? nullptr : announced(sink);
   const bool has_left = job != nullptr && !job->topics.empty() && std::ranges::count(job->topics, topic) == 0;
-  if (*answers && !has_left && cluster_.topic(topic) && !requests_of(topic).empty())
+  if (answers && !has_left && cluster_.topic(topic) && !requests_of(topic).empty())
     awaited_.push_back({sink, topic});
   else
     add_copy(sink, topic, "delete the rows in its database or service");

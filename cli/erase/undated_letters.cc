@@ -12,12 +12,10 @@ namespace {
 
 Result<std::int64_t> count_shown_letters(Cluster& cluster, const std::string& topic,
                                          const std::vector<lake::Request>& requests) {
-  const auto erasures = with_reach_in_log(cluster, topic, requests);
-  TRY(erasures);
-  auto ranges = whole_log(cluster, topic);
-  TRY(ranges);
-  Finder finder(cluster.options(), topic, *erasures);
-  TRY(finder.search_log(cluster, *ranges, [&] {
+  const auto erasures = TAKE(with_reach_in_log(cluster, topic, requests));
+  auto ranges = TAKE(whole_log(cluster, topic));
+  Finder finder(cluster.options(), topic, erasures);
+  TRY(finder.search_log(cluster, ranges, [&] {
     show_progress(fmt::format("Searched {} of {}", plural(finder.found().searched, "dead letter"), topic));
     return true;
   }));
@@ -31,12 +29,11 @@ Result<Remainders> remainders_of_spared_letters(Cluster& cluster, std::vector<la
   Remainders remainders;
   for (const Topic& topic : std::vector(cluster.topics())) {
     if (!is_dead_letter_topic(topic.name)) continue;
-    const auto letters = count_shown_letters(cluster, topic.name, requests);
-    TRY(letters);
-    if (*letters > 0)
+    const auto letters = TAKE(count_shown_letters(cluster, topic.name, requests));
+    if (letters > 0)
       remainders.push_back(
           {fmt::format("{} in {} with the value, but a time that is unknown or outside the period",
-                       plural(*letters, "dead letter"), topic.name),
+                       plural(letters, "dead letter"), topic.name),
            Remainder::End::by_step,
            fmt::format("if `edgelog consume {0}` shows that they are this person's, repeat the command for {0} alone, "
                        "without --from and --to",

@@ -83,9 +83,8 @@ Status read_signature(Archive& archive) {
     return Error{
         Code::invalid,
         printable(fmt::format("{} is not signed: there is no {}; `edgelog fleet sign` writes it", archive.path, path))};
-  const auto signed_text = read_given_file(path);
-  TRY(signed_text);
-  return take_signature(archive, *signed_text);
+  const auto signed_text = TAKE(read_given_file(path));
+  return take_signature(archive, signed_text);
 }
 
 }  // namespace
@@ -96,11 +95,9 @@ Result<Archive> parse_archive(const std::string& path, std::string_view bytes) {
   const auto tar = decompressor.decompress(bytes.starts_with(gzip_magic) ? record::Codec::gzip : record::Codec::none,
                                            as_bytes(bytes), static_cast<std::size_t>(release::tree_bytes_max), scratch);
   if (!tar) return bad_archive(path, tar.error().code == Code::full ? "it is too large" : "it is damaged or cut short");
-  auto files = files_of_tar(path, as_text(*tar));
-  TRY(files);
-  auto stated = release_of_files(path, *files);
-  TRY(stated);
-  return Archive{path, std::move(*files), std::move(*stated)};
+  auto files = TAKE(files_of_tar(path, as_text(*tar)));
+  auto stated = TAKE(release_of_files(path, files));
+  return Archive{path, std::move(files), std::move(stated)};
 }
 
 Result<std::vector<Archive>> read_archives(const std::vector<std::string>& paths) {
@@ -108,11 +105,9 @@ Result<std::vector<Archive>> read_archives(const std::vector<std::string>& paths
   for (const std::string& path : paths) {
     if (path.ends_with(signature_suffix)) continue;
     if (archives.size() == archives_max) return Error{Code::invalid, "expected at most 24 archives"};
-    const auto bytes = read_given_file(path);
-    TRY(bytes);
-    auto archive = parse_archive(path, *bytes);
-    TRY(archive);
-    archives.push_back(std::move(*archive));
+    const auto bytes = TAKE(read_given_file(path));
+    auto archive = TAKE(parse_archive(path, bytes));
+    archives.push_back(std::move(archive));
   }
   if (archives.empty()) return Error{Code::invalid, "expected the archives themselves, and got only their signatures"};
   return archives;
@@ -140,14 +135,13 @@ Status take_signature(Archive& archive, std::string_view signed_text) {
 }
 
 Result<UpgradeArchives> read_upgrade_archives(const std::vector<std::string>& paths) {
-  auto all = read_archives(paths);
-  TRY(all);
-  std::ranges::stable_sort(*all, [](const Archive& one, const Archive& other) {
+  auto all = TAKE(read_archives(paths));
+  std::ranges::stable_sort(all, [](const Archive& one, const Archive& other) {
     return std::is_gt(fleet::compare(one.release.version, other.release.version));
   });
-  const std::string number = all->front().release.version.number;
+  const std::string number = all.front().release.version.number;
   UpgradeArchives sorted;
-  for (Archive& archive : *all) {
+  for (Archive& archive : all) {
     const auto rival = std::ranges::find(sorted.newest, archive.release.processor,
                                          [](const Archive& one) { return one.release.processor; });
     const bool has_rival = rival != sorted.newest.end();

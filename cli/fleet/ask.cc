@@ -26,12 +26,11 @@ Status send_questions(const Asker& asker, std::vector<fleet::Question>& question
     question.author = author_name();
     documents.push_back(fleet::encode(question));
   }
-  const auto signed_texts = asker.signer.sign(documents);
-  TRY(signed_texts);
+  const auto signed_texts = TAKE(asker.signer.sign(documents));
   Writer writer(asker.cluster, std::string(fleet::questions_topic));
   for (std::size_t i = 0; i < questions.size(); ++i)
     TRY(writer.add(PartitionIndex{0}, as_bytes(fleet::key_of(fleet::Kind::question, questions[i].agent)),
-                   as_bytes((*signed_texts)[i])));
+                   as_bytes(signed_texts[i])));
   return writer.flush();
 }
 
@@ -70,9 +69,8 @@ Result<fleet::Answer> Asker::ask(fleet::Question question) const {
     return Error{Code::not_found, printable(fmt::format("{}: {}", agent, why))};
   TRY(log.refresh_online());
   if (!log.is_online(agent)) return Error{Code::io, agent + " is offline"};
-  auto answers = ask_all({std::move(question)});
-  TRY(answers);
-  if (answers->contains(agent)) return answers->at(agent);
+  auto answers = TAKE(ask_all({std::move(question)}));
+  if (answers.contains(agent)) return answers.at(agent);
   return Error{Code::timeout,
                fmt::format("{} has not answered within {}. It answers only what its own CA has signed; on "
                            "a slow link, raise --wait",

@@ -39,10 +39,9 @@ Result<std::optional<std::string>> DownloadStore::read(const fleet::StoredDownlo
   const std::string topic(fleet::releases_topic);
   std::optional<std::string> bytes;
   if (!cluster.topic(topic)) return bytes;
-  const auto ends = offsets_at(cluster, topic, at_end);
-  TRY(ends);
+  const auto ends = TAKE(offsets_at(cluster, topic, at_end));
   Range range{PartitionIndex{0}, entry.offset, entry.offset + block_count(entry.download)};
-  if (ends->empty() || ends->front() < range.to) return bytes;
+  if (ends.empty() || ends.front() < range.to) return bytes;
   bytes.emplace();
   const auto take = [&](const EventView& block) {
     if (block.key() == fleet::block_key(entry.download.sha256, block.offset - entry.offset)) *bytes += block.value();
@@ -56,10 +55,9 @@ Result<std::optional<std::string>> DownloadStore::read(const fleet::StoredDownlo
 Result<std::optional<release::Tree>> DownloadStore::files(const std::string& digest) const {
   for (const auto& [sha256, entry] : log.downloads()) {
     if (entry.files != digest || !entry.download.base.empty()) continue;
-    const auto bytes = read(entry);
-    TRY(bytes);
-    if (!*bytes) continue;
-    if (auto tree = release::unpack(**bytes, {}, {digest, entry.files_bytes})) return std::optional(std::move(*tree));
+    const auto bytes = TAKE(read(entry));
+    if (!bytes) continue;
+    if (auto tree = release::unpack(*bytes, {}, {digest, entry.files_bytes})) return std::optional(std::move(*tree));
   }
   return std::optional<release::Tree>();
 }
@@ -69,10 +67,9 @@ Result<PreparedDownload> DownloadStore::prepare(const Archive& archive, const re
   const std::string base_digest = base.empty() ? "" : release::digest_of(base).sha256;
   for (const auto& [sha256, entry] : log.downloads()) {
     if (entry.files != wanted.sha256 || entry.download.base != base_digest) continue;
-    const auto bytes = read(entry);
-    TRY(bytes);
+    const auto bytes = TAKE(read(entry));
     // Others may write to the log, and sites must not pay for what is not this release.
-    if (*bytes && release::unpack(**bytes, base, {wanted.sha256, wanted.bytes})) return PreparedDownload{entry};
+    if (bytes && release::unpack(*bytes, base, {wanted.sha256, wanted.bytes})) return PreparedDownload{entry};
   }
   show_progress(printable(fmt::format("{} {}", base.empty() ? "Packing" : "Computing a difference to", archive.path)));
   std::string bytes = release::pack(archive.files, base);
@@ -85,13 +82,11 @@ Status DownloadStore::store(const PreparedDownload& download) const {
   TRY(ensure_table(cluster, std::string(fleet::releases_topic)));
   fleet::StoredDownload entry = download.entry;
   for (int attempt = 0; attempt < store_attempts_max; ++attempt) {
-    const auto offset = write_blocks(cluster, entry.download, download.bytes);
-    TRY(offset);
-    entry.offset = *offset;
+    const auto offset = TAKE(write_blocks(cluster, entry.download, download.bytes));
+    entry.offset = offset;
     entry.stored_ms = io::wall_now().value();
-    const auto stored = read(entry);
-    TRY(stored);
-    if (!*stored) continue;
+    const auto stored = TAKE(read(entry));
+    if (!stored) continue;
     TableWriter sites(cluster, std::string(fleet::sites_topic));
     sites.put(fleet::download_key(entry.download.sha256), fleet::encode(entry));
     return sites.flush();

@@ -16,9 +16,8 @@ namespace {
 
 // In UTF-8 with plain line ends, so that saving a file on another system changes no site.
 Result<std::string> read_text_file(const std::string& path) {
-  const auto bytes = read_given_file(path);
-  TRY(bytes);
-  return text::read_whole(*bytes, path);
+  const auto bytes = TAKE(read_given_file(path));
+  return text::read_whole(bytes, path);
 }
 
 Status check_size(const fleet::Bundle& bundle, const std::string& place) {
@@ -40,9 +39,8 @@ class BundleFolder {
     std::erase_if(values, [&](const auto& value) { return !columns_.contains(value.first); });
     auto found = rendered_.find(values);
     if (found == rendered_.end()) {
-      auto rendered = render(values);
-      TRY(rendered);
-      found = rendered_.emplace(values, std::move(*rendered)).first;
+      auto rendered = TAKE(render(values));
+      found = rendered_.emplace(values, std::move(rendered)).first;
     }
     site.bundle = found->second.bundle;
     site.digest = found->second.digest;
@@ -58,21 +56,18 @@ class BundleFolder {
   };
 
   Status find_columns(const fleet::Labels& values) {
-    auto text = read_text_file(fmt::format("{}/{}", path_, fleet::bundle_file));
-    TRY(text);
-    settings_ = std::move(*text);
-    auto read = fleet::read_bundle({name_, settings_, {}, values}, path_);
-    TRY(read);
-    columns_ = std::move(read->columns);
+    auto text = TAKE(read_text_file(fmt::format("{}/{}", path_, fleet::bundle_file)));
+    settings_ = std::move(text);
+    auto read = TAKE(fleet::read_bundle({name_, settings_, {}, values}, path_));
+    columns_ = std::move(read.columns);
     return Ok{};
   }
 
   Result<Rendered> render(const fleet::Labels& values) {
     fleet::Bundle bundle{name_, settings_, {}, values};
-    const auto read = fleet::read_bundle(bundle, path_);
-    TRY(read);
+    const auto read = TAKE(fleet::read_bundle(bundle, path_));
     agent::RetiredSetting retired;
-    for (const fleet::BundleInput& input : read->inputs) {
+    for (const fleet::BundleInput& input : read.inputs) {
       for (const std::string& filter : input.filters.value_or(std::vector<std::string>{}))
         if (!agent::valid_filter(filter))
           return Error{Code::invalid,
@@ -114,11 +109,10 @@ class BundleFolder {
 
 Result<std::vector<PlannedSite>> read_fleet_folder(const std::string& folder, const std::string& table) {
   const std::filesystem::path root(folder);
-  auto rows = read_site_table(table.empty() ? (root / "sites.csv").string() : table);
-  TRY(rows);
+  auto rows = TAKE(read_site_table(table.empty() ? (root / "sites.csv").string() : table));
   std::vector<PlannedSite> sites;
   std::map<std::string, BundleFolder> bundles;
-  for (SiteRow& row : *rows) {
+  for (SiteRow& row : rows) {
     PlannedSite& site = sites.emplace_back(PlannedSite{std::move(row), nullptr, {}});
     const std::string& name = site.row.bundle;
     if (name.empty()) continue;
@@ -136,10 +130,9 @@ Result<fleet::Bundle> bundle_of_mapping(const std::string& path_or_name, std::st
   fleet::Bundle bundle{path.has_parent_path() ? path.parent_path().string() : "."};
   name = agent::numbered_mapping_name(path_or_name);  // It means the same to an agent of any version.
   if (!ships && (fleet::is_mapping_file(name) || std::filesystem::exists(path, ignored))) {
-    auto text = read_text_file(path);
-    TRY(text);
+    auto text = TAKE(read_text_file(path));
     name = path.filename().string() + (fleet::is_mapping_file(name) ? "" : ".toml");
-    bundle.files[name] = std::move(*text);
+    bundle.files[name] = std::move(text);
   }
   TRY(agent::read_bundle_mapping(bundle, name, bundle.name));
   TRY(check_size(bundle, path_or_name));

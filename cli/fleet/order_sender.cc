@@ -57,10 +57,9 @@ std::int64_t serial_after(std::int64_t seen) {
 Status write_signed(Cluster& cluster, const Signer& signer, const std::vector<std::string>& keys,
                     const std::vector<std::string>& documents) {
   Writer writer(cluster, std::string(fleet::sites_topic));
-  const auto signed_texts = signer.sign(documents);
-  TRY(signed_texts);
+  const auto signed_texts = TAKE(signer.sign(documents));
   for (std::size_t i = 0; i < keys.size(); ++i)
-    TRY(writer.add(PartitionIndex{0}, as_bytes(keys[i]), as_bytes((*signed_texts)[i])));
+    TRY(writer.add(PartitionIndex{0}, as_bytes(keys[i]), as_bytes(signed_texts[i])));
   return writer.flush();
 }
 

@@ -39,9 +39,8 @@ class Rollout {
 
  private:
   Status prepare(const std::vector<PlannedSite>& given) {
-    const auto uses = options_.uses ? Result<FieldUses>(*options_.uses) : read_field_uses(sender_.cluster);
-    TRY(uses);
-    sites_ = sender_.allow_loss ? given : with_needed_fields(given, *uses, log_);
+    const auto uses = TAKE(options_.uses ? Result<FieldUses>(*options_.uses) : read_field_uses(sender_.cluster));
+    sites_ = sender_.allow_loss ? given : with_needed_fields(given, uses, log_);
     TRY(check_room());
     if (!options_.dry_run) TRY(change_labels(sites_));
     return options_.explain_labels ? options_.explain_labels(log_.snapshot()) : Ok{};
@@ -79,9 +78,8 @@ class Rollout {
   }
 
   Status change_labels(const std::vector<PlannedSite>& sites) {
-    const auto changed = write_labels(sender_.cluster, log_, sites);
-    TRY(changed);
-    if (*changed > 0) tally_.say("labels: changed for " + plural(*changed, "site"));
+    const auto changed = TAKE(write_labels(sender_.cluster, log_, sites));
+    if (changed > 0) tally_.say("labels: changed for " + plural(changed, "site"));
     return Ok{};
   }
 
@@ -174,9 +172,8 @@ class Rollout {
         outcomes[site.row.agent] = {"silent", "it has not answered"};
       }
       show_progress(fmt::format("Checking: {} left", plural(std::ssize(left) + std::ssize(questions), "site")));
-      const auto answers = asker_.ask_all(std::move(questions));
-      TRY(answers);
-      for (const auto& [agent, answer] : *answers)
+      const auto answers = TAKE(asker_.ask_all(std::move(questions)));
+      for (const auto& [agent, answer] : answers)
         if (outcomes.contains(agent))
           outcomes[agent] = answer.ok ? SiteOutcome{"accepted", answer.text} : SiteOutcome{"refused", answer.verdict};
     }
@@ -193,9 +190,8 @@ class Rollout {
     };
     WaveCheck check({sender_.trial, sender_.timeout, false, !options_.allow_idle},
                     check_ports(sender_.cluster, log_, left));
-    const auto stop = waves_.run(wave_ports(sender_, by_agent_, check), tally_);
-    TRY(stop);
-    return *stop ? hold_back(**stop) : serve_offline();
+    const auto stop = TAKE(waves_.run(wave_ports(sender_, by_agent_, check), tally_));
+    return stop ? hold_back(*stop) : serve_offline();
   }
 
   Status hold_back(const WaveStop& stop) {

@@ -52,9 +52,8 @@ Result<std::vector<std::string>> Signer::run(std::vector<std::string> words,
 }
 
 Result<std::vector<std::string>> Signer::sign(const std::vector<std::string>& documents) const {
-  const auto printed = run({"sign"}, documents);
-  TRY(printed);
-  const std::vector<std::string>& lines = *printed;
+  const auto printed = TAKE(run({"sign"}, documents));
+  const std::vector<std::string>& lines = printed;
   if (lines.size() != 2 * documents.size()) return Error{Code::io, "edgelog-enrol has not signed every document"};
   std::vector<std::string> signed_texts;
   signed_texts.reserve(documents.size());

@@ -31,24 +31,21 @@ std::optional<SentUpgrade> sent_upgrade(std::string_view signed_text) {
 }  // namespace
 
 Result<std::int64_t> TopicFollower::offset_at(std::int64_t time) {
-  const auto offsets = offsets_at(cluster_, topic_, time);
-  TRY(offsets);
-  if (offsets->size() != 1) return Error{Code::io, topic_ + " must have one partition"};
-  return offsets->front();
+  const auto offsets = TAKE(offsets_at(cluster_, topic_, time));
+  if (offsets.size() != 1) return Error{Code::io, topic_ + " must have one partition"};
+  return offsets.front();
 }
 
 Status TopicFollower::skip_to_end() {
-  const auto end = offset_at(at_end);
-  TRY(end);
-  next_ = *end;
+  const auto end = TAKE(offset_at(at_end));
+  next_ = end;
   return Ok{};
 }
 
 Status TopicFollower::read_on(const Reader::Visit& visit) {
-  const auto end = offset_at(at_end), first = next_ < 0 ? offset_at(at_start) : Result<std::int64_t>(next_);
-  TRY(end);
+  const auto end = TAKE(offset_at(at_end), first = next_ < 0 ? offset_at(at_start) : Result<std::int64_t>(next_));
   TRY(first);
-  for (Range range{PartitionIndex{0}, next_ = *first, *end}; range.size() > 0; next_ = range.from)
+  for (Range range{PartitionIndex{0}, next_ = *first, end}; range.size() > 0; next_ = range.from)
     TRY(cluster_.retrying([&] { return reader_.read_some(topic_, range, visit); }));
   return Ok{};
 }
@@ -93,13 +90,12 @@ void SiteLog::add(const EventView& record) {
 }
 
 Status SiteLog::refresh_online() {
-  auto snapshot = survey_.take();
-  TRY(snapshot);
-  if (snapshot->agents.empty() && !snapshot->unreadable.empty()) return Error{Code::io, snapshot->unreadable.front()};
+  auto snapshot = TAKE(survey_.take());
+  if (snapshot.agents.empty() && !snapshot.unreadable.empty()) return Error{Code::io, snapshot.unreadable.front()};
   online_.clear();
-  for (const Agent& agent : snapshot->agents)
+  for (const Agent& agent : snapshot.agents)
     if (agent.connected()) online_.insert(agent.name);
-  snapshot_ = std::move(*snapshot);
+  snapshot_ = std::move(snapshot);
   return Ok{};
 }
 

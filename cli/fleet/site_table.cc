@@ -52,20 +52,17 @@ Result<SiteRow> site_row(const csv::TableFile& table, const std::vector<std::str
 }
 
 Result<std::vector<SiteRow>> site_rows(csv::TableFile& table) {
-  const auto names = column_names(table);
-  TRY(names);
+  const auto names = TAKE(column_names(table));
   std::vector<SiteRow> rows;
   std::map<std::string, std::string> places;
   while (true) {
-    const auto more = table.next();
-    TRY(more);
-    if (!*more) break;
-    auto row = site_row(table, *names);
-    TRY(row);
-    if (const auto [first, added] = places.emplace(row->agent, row->place); !added)
-      return table_mistake(row->place, fmt::format("{} is listed at {} already", row->agent, first->second));
-    if (rows.size() == table_sites_max) return table_mistake(row->place, "expected at most 50,000 sites");
-    rows.push_back(std::move(*row));
+    const auto more = TAKE(table.next());
+    if (!more) break;
+    auto row = TAKE(site_row(table, names));
+    if (const auto [first, added] = places.emplace(row.agent, row.place); !added)
+      return table_mistake(row.place, fmt::format("{} is listed at {} already", row.agent, first->second));
+    if (rows.size() == table_sites_max) return table_mistake(row.place, "expected at most 50,000 sites");
+    rows.push_back(std::move(row));
   }
   if (rows.empty()) return table_mistake(table.source().name, "expected a row for each site, and found none");
   return rows;
@@ -82,9 +79,8 @@ Result<std::string> read_given_file(const std::string& path) {
 Result<std::vector<SiteRow>> read_site_table(const std::string& path) {
   std::vector<SiteRow> rows;
   const auto take_rows = [&](csv::TableFile& table) -> Status {
-    auto found = site_rows(table);
-    TRY(found);
-    rows = std::move(*found);
+    auto found = TAKE(site_rows(table));
+    rows = std::move(found);
     return Ok{};
   };
   TRY(read_sheet({path}, {"agent", "bundle"}, take_rows));

@@ -44,23 +44,20 @@ Status choose_downloads(UpgradePlan& plan, const Archive& archive, const Upgrade
   for (UpgradeSite& site : plan.sites)
     if (site.archive == &archive) by_base[base_of(store.log.site(site.agent), archive.release)].push_back(&site);
   if (by_base.empty()) return Ok{};
-  auto whole = store.prepare(archive, {});
-  TRY(whole);
+  auto whole = TAKE(store.prepare(archive, {}));
   for (const auto& [digest, sites] : by_base) {
-    fleet::Download smallest = whole->entry.download;
-    const auto base = files_with_digest(digest, archives, store);
-    TRY(base);
-    if (*base) {
-      auto difference = store.prepare(archive, **base);
-      TRY(difference);
-      if (difference->entry.download.bytes < smallest.bytes) {
-        smallest = difference->entry.download;
-        plan.downloads.push_back(std::move(*difference));
+    fleet::Download smallest = whole.entry.download;
+    const auto base = TAKE(files_with_digest(digest, archives, store));
+    if (base) {
+      auto difference = TAKE(store.prepare(archive, *base));
+      if (difference.entry.download.bytes < smallest.bytes) {
+        smallest = difference.entry.download;
+        plan.downloads.push_back(std::move(difference));
       }
     }
     for (UpgradeSite* site : sites) site->download = smallest;
   }
-  plan.downloads.push_back(std::move(*whole));
+  plan.downloads.push_back(std::move(whole));
   return Ok{};
 }
 

@@ -122,10 +122,9 @@ class UpgradeRollout {
     WaveCheck check({sender_.trial, sender_.timeout, true, !allow_idle_}, check_ports(sender_.cluster, log_, left));
     WavePorts ports = wave_ports(sender_, by_agent_, check);
     ports.is_called_off = [this] { return has_lost_order(); };
-    const auto stop = waves_.run(ports, tally_);
-    TRY(stop);
-    TRY(recall_sites_without_room(stop->has_value()));
-    return *stop ? hold_back(**stop) : serve_offline();
+    const auto stop = TAKE(waves_.run(ports, tally_));
+    TRY(recall_sites_without_room(stop.has_value()));
+    return stop ? hold_back(*stop) : serve_offline();
   }
 
   // Somebody may withdraw the version while this command watches the sites that have applied it.

@@ -67,14 +67,13 @@ WaveCheck::Readiness WaveCheck::observe(Instant now, const std::string& group, c
 Result<GroupHealths> WaveCheck::run(const EarlierGroups& groups) {
   GroupHealths healths;
   for (Instant give_up = never;;) {
-    const auto now = ports_.refresh();
-    TRY(now);
-    give_up = std::min(give_up, *now + rules_.trial + rules_.timeout);
+    const auto now = TAKE(ports_.refresh());
+    give_up = std::min(give_up, now + rules_.trial + rules_.timeout);
     Readiness worst = Readiness::good;
-    for (const auto& [group, sites] : groups) worst = std::max(worst, observe(*now, group, sites, healths[group]));
-    if (worst != Readiness::open || *now >= give_up) break;
+    for (const auto& [group, sites] : groups) worst = std::max(worst, observe(now, group, sites, healths[group]));
+    if (worst != Readiness::open || now >= give_up) break;
     show_progress(fmt::format("Watching {} of earlier waves, for at most {}", plural(std::ssize(histories_), "site"),
-                              duration_text(to_millis(give_up - *now))));
+                              duration_text(to_millis(give_up - now))));
   }
   for (const auto& [group, sites] : groups)
     if (sites.is_proven) watched_.insert(group);

@@ -59,14 +59,13 @@ Result<std::optional<WaveStop>> WaveRunner::run(const WavePorts& ports, RolloutT
     tell(fmt::format("{}: sent to {}, for a trial of {}", title,
                      wave.size() == 1 ? wave.front() : plural(std::ssize(wave), "site"),
                      config::write_duration(ports.trial)));
-    auto outcomes = ports.await(wave, title);
-    TRY(outcomes);
-    std::optional<WaveStop> stop = finish(*outcomes);
+    auto outcomes = TAKE(ports.await(wave, title));
+    std::optional<WaveStop> stop = finish(outcomes);
     // After failures the open orders are withdrawn, so their sites do not go on.
     if (stop && stop->cause == WaveStop::Cause::failures)
-      for (auto& [agent, outcome] : *outcomes)
+      for (auto& [agent, outcome] : outcomes)
         if (outcome.state == "under way") outcome = {"stopped"};
-    tally.add(title, *outcomes);
+    tally.add(title, outcomes);
     if (stop) return stop;
   }
 }
@@ -81,9 +80,8 @@ Result<std::optional<WaveStop>> WaveRunner::check_earlier(const WavePorts& ports
   unchecked_.clear();
   std::optional<WaveStop> stop;
   if (due.empty()) return stop;
-  const auto healths = ports.check(due);
-  TRY(healths);
-  for (const auto& [group, health] : *healths) {
+  const auto healths = TAKE(ports.check(due));
+  for (const auto& [group, health] : healths) {
     Outcomes shown = health.unhealthy;
     if (are_too_many_failures(shown.size(), health.counted)) {
       stop = {WaveStop::Cause::failures, group, "more than 5 % of the sites that have taken it are not healthy"};

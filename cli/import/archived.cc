@@ -46,12 +46,10 @@ Status take_file(const Archive& archive, const lake::DataFile& file, const Impor
   std::vector<std::size_t> columns = maker.needed();
   if (std::ranges::count(columns, std::size_t{lake::fixed::event_time}) == 0)
     columns.push_back(lake::fixed::event_time);
-  const auto pieces = archive.pieces(file);
-  TRY(pieces);
-  for (const lake::Piece& piece : *pieces) {
-    const auto rows = archive.read(piece, columns);
-    TRY(rows);
-    take_rows(*rows, maker, all, take);
+  const auto pieces = TAKE(archive.pieces(file));
+  for (const lake::Piece& piece : pieces) {
+    const auto rows = TAKE(archive.read(piece, columns));
+    take_rows(rows, maker, all, take);
   }
   return Ok{};
 }
@@ -60,14 +58,13 @@ Status take_file(const Archive& archive, const lake::DataFile& file, const Impor
 
 Status read_archived(Cluster& cluster, const ImportRecord& own, const Findings& file, const Imports& all,
                      const TakeStored& take) {
-  const auto archive = Archive::open(cluster, own.topic, rows_near(own, file, all), Prefer::log);
-  TRY(archive);
-  const auto& missing = archive->missing();
+  const auto archive = TAKE(Archive::open(cluster, own.topic, rows_near(own, file, all), Prefer::log));
+  const auto& missing = archive.missing();
   if (missing && missing->makes_incomplete() && !is_hole(*missing)) return missing->error();
-  std::int64_t left = std::ssize(archive->files());
-  for (const lake::DataFile& one : archive->files()) {
+  std::int64_t left = std::ssize(archive.files());
+  for (const lake::DataFile& one : archive.files()) {
     show_progress("Looking for these devices in the lake: " + plural(left--, "file") + " left");
-    TRY(take_file(*archive, one, all, take));
+    TRY(take_file(archive, one, all, take));
   }
   return Ok{};
 }

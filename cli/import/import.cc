@@ -95,23 +95,21 @@ Status Import::Run::check_topic(Cluster& cluster) {
 // Each call reads on where the last one ended. An open transaction hides what is behind it, which may be this import's
 // own events, so the reader waits for it.
 Status Import::Run::read_log(Cluster& cluster) {
-  const auto ranges = ranges_since(cluster, options.topic,
-                                   std::max<std::int64_t>(0, file.findings().period.first_ms - device_lead_ms_max));
-  TRY(ranges);
-  const auto topic = cluster.topic(options.topic);
-  TRY(topic);
-  if (std::exchange(read_topic_id, text::base64url(topic->id)) != text::base64url(topic->id) && !read_to.empty())
+  const auto ranges = TAKE(ranges_since(
+      cluster, options.topic, std::max<std::int64_t>(0, file.findings().period.first_ms - device_lead_ms_max)));
+  const auto topic = TAKE(cluster.topic(options.topic));
+  if (std::exchange(read_topic_id, text::base64url(topic.id)) != text::base64url(topic.id) && !read_to.empty())
     return Error{Code::io, fmt::format("the topic {} was replaced meanwhile; run the command again", options.topic)};
-  std::vector<Topic> ends{*topic};
+  std::vector<Topic> ends{topic};
   add_offsets(cluster, ends);
-  read_to.resize(ranges->size());
+  read_to.resize(ranges.size());
   Reader reader(cluster);
   reader.select_sites(Search{options.topic, {options.site + '/'}}.site_tags());
   const Reader::Visit visit = [this](const EventView& event) {
     earlier->add(event);
     return true;
   };
-  for (Range range : *ranges) {
+  for (Range range : ranges) {
     std::int64_t& next = read_to.at(static_cast<std::size_t>(range.partition.value()));
     if (const Partition* partition = find_partition(ends, options.topic, range.partition))
       range.to = std::max(range.to, partition->end);
@@ -174,15 +172,14 @@ Status Import::Run::take_over(const ImportRecord& same, bool has_expired) {
 }
 
 Status Import::Run::read_earlier_imports(Cluster& cluster, const Imports& all) {
-  const auto starts = offsets_at(cluster, options.topic, at_start);
-  TRY(starts);
+  const auto starts = TAKE(offsets_at(cluster, options.topic, at_start));
   const ImportRecord* const former = find_import_of_0_7(options.file, record, all);
   for (const auto& [id, other] : all.records) {
     if (id == record.id) record.round = std::max<std::int64_t>(0, other.round);
     const auto index = static_cast<std::size_t>(other.partition.value());
     if (other.undone || other.site != record.site || other.topic != record.topic) continue;
-    if (other.topic_id != read_topic_id || index >= starts->size()) continue;
-    const bool has_expired = (*starts)[index] > other.offset;
+    if (other.topic_id != read_topic_id || index >= starts.size()) continue;
+    const bool has_expired = starts[index] > other.offset;
     if (id == record.id || &other == former)
       TRY(take_over(other, has_expired));
     else if (has_expired && other.events > 0 && !options.again)
@@ -235,33 +232,32 @@ Status Import::Run::check_name(const Imports& all) const {
 
 Status Import::Run::find_imported(Cluster& cluster, const std::vector<const Run*>& before) {
   TRY(check_topic(cluster));
-  const auto all = read_imports(cluster);
-  TRY(all);
+  const auto all = TAKE(read_imports(cluster));
   const Findings& found = file.findings();
   counts = {found.rows, found.unusable, found.events};
-  record = with_unused_id(record_for(options.site, options.topic, found), *all);
+  record = with_unused_id(record_for(options.site, options.topic, found), all);
   record.zone = zone_of_file(file);
   earlier.emplace(record, found);
   read_to.clear();
   if (target.exists) {
     TRY(read_log(cluster));
-    TRY(read_lake(cluster, *all));
-    TRY(read_earlier_imports(cluster, *all));
+    TRY(read_lake(cluster, all));
+    TRY(read_earlier_imports(cluster, all));
   }
-  for (const auto& [id, other] : all->records)
+  for (const auto& [id, other] : all.records)
     if (other.site == record.site && !other.undone) earlier->add_names(other);
   for (const Run* other : before) {
     earlier->add_names(other->record);
     earlier->add_absent(other->record);
     if (other->record.period().meets(found.period)) earlier->repeats().add(other->file.findings());
   }
-  if (before.empty() && !all->sites.contains(options.site))
-    say(describe_new_site(options.site, {all->sites.begin(), all->sites.end()}));
+  if (before.empty() && !all.sites.contains(options.site))
+    say(describe_new_site(options.site, {all.sites.begin(), all.sites.end()}));
   if (auto names = earlier->new_devices(); !names.empty()) say(describe_new_devices(std::move(names)));
-  TRY(check_name(*all));
-  TRY(check_repeats(*all, before));
+  TRY(check_name(all));
+  TRY(check_repeats(all, before));
   TRY(count_overlap());
-  TRY(plan_total(cluster, *all, before));
+  TRY(plan_total(cluster, all, before));
   return check_erasures();
 }
 
@@ -270,9 +266,8 @@ Status Import::Run::plan_total(Cluster& cluster, const Imports& all, const std::
   std::vector<const ImportRecord*> records;
   records.reserve(before.size());
   for (const Run* other : before) records.push_back(&other->record);
-  const auto members = read_total_members(cluster, options.site, all, records);
-  TRY(members);
-  return join_total(options, *members, record);
+  const auto members = TAKE(read_total_members(cluster, options.site, all, records));
+  return join_total(options, members, record);
 }
 
 // Such events would show for a few seconds, until the lake has read them.

@@ -126,9 +126,8 @@ ImportRecord record_for(const std::string& site, const std::string& topic, const
 }
 
 Result<Imports> read_imports(Cluster& cluster) {
-  auto undone = read_undone(cluster);
-  TRY(undone);
-  Imports all{{}, std::move(*undone), {}};
+  auto undone = TAKE(read_undone(cluster));
+  Imports all{{}, std::move(undone), {}};
   SiteRegister known;
   json::Reader reader;
   const Reader::Visit visit = [&](const EventView& stored) {

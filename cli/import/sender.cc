@@ -65,11 +65,11 @@ Status Sender::produce(Bytes batch) {
   wire::ProduceRequest request;
   request.timeout_ms = cluster_.timeout_ms();
   request.topics.push_back({record_.topic, {{record_.partition, batch}}});
-  const auto response = cluster_.ask<wire::ProduceResponse>(cluster_.leader(record_.topic, record_.partition), request);
-  TRY(response);
-  if (response->topics.empty() || response->topics[0].partitions.empty())
+  const auto response =
+      TAKE(cluster_.ask<wire::ProduceResponse>(cluster_.leader(record_.topic, record_.partition), request));
+  if (response.topics.empty() || response.topics[0].partitions.empty())
     return Error{Code::corrupt, "the broker sent an empty response to Produce"};
-  const auto& result = response->topics[0].partitions[0];
+  const auto& result = response.topics[0].partitions[0];
   if (result.error_code == wire::ErrorCode::out_of_order_sequence_number)
     return Error{Code::locked, "another run of this import has written meanwhile, or the log was restored"};
   return check(result.error_code, "topic " + record_.topic, result.error_message);

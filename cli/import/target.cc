@@ -17,13 +17,11 @@ Error unfit_topic(const std::string& topic, std::string_view why) {
 }
 
 Status check_settings(Cluster& cluster, const std::string& topic, Target& target) {
-  const auto declaration = read_declaration(cluster, topic);
-  TRY(declaration);
-  if (*declaration) return unfit_topic(topic, "is for commands, so devices would get each row");
-  const auto settings = topic_settings(cluster, topic);
-  TRY(settings);
+  const auto declaration = TAKE(read_declaration(cluster, topic));
+  if (declaration) return unfit_topic(topic, "is for commands, so devices would get each row");
+  const auto settings = TAKE(topic_settings(cluster, topic));
   const auto setting = [&](std::string_view name) {
-    const TopicSetting* const found = find_named(*settings, name);
+    const TopicSetting* const found = find_named(settings, name);
     return found ? found->value : std::string();
   };
   if (setting("cleanup.policy").find("compact") != std::string::npos)
@@ -40,9 +38,8 @@ Status check_settings(Cluster& cluster, const std::string& topic, Target& target
 // A stopped query counts too, because it reads on where it was.
 Status check_query(Cluster& cluster, const Group& group, const std::string& topic, Target& target) {
   const std::string name = group.name.substr(cli::query_group_prefix.size());
-  const auto checkpoints = read_offset_metadata(cluster, group.name);
-  TRY(checkpoints);
-  for (const OffsetMetadata& checkpoint : *checkpoints) {
+  const auto checkpoints = TAKE(read_offset_metadata(cluster, group.name));
+  for (const OffsetMetadata& checkpoint : checkpoints) {
     const auto stored = json::Object::parse(checkpoint.text);
     if (stored && stored->text("to") == topic) return unfit_topic(topic, "holds the results of the query " + name);
   }
@@ -82,9 +79,8 @@ Result<Target> check_target(Cluster& cluster, const std::string& topic) {
   }
   TRY(read_lakes(cluster, topic, target));
   // Only these name a topic before it exists.
-  const auto offers = read_offers(cluster);
-  TRY(offers);
-  for (const Offer& offer : offers_of(*offers, topic))
+  const auto offers = TAKE(read_offers(cluster));
+  for (const Offer& offer : offers_of(offers, topic))
     if (std::ranges::count(target.lakes, offer.lake) == 0) target.lakes.push_back(offer.lake);
   return target;
 }

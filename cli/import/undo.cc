@@ -65,12 +65,11 @@ Result<std::vector<std::string>> describe_undo(Cluster& cluster, const ImportRec
     if (!other.undone && share_a_period(record, other))
       lines.push_back(
           fmt::format("  The import {} overlaps it. If that one skipped rows, undo and repeat it to get them.", id));
-  const auto logins = plan_undone_rights(cluster);
-  TRY(logins);
-  if (!logins->empty())
+  const auto logins = TAKE(plan_undone_rights(cluster));
+  if (!logins.empty())
     lines.push_back(
         fmt::format("  Logins that read events get the right to read {}, where they learn of it: {}, such as {}.",
-                    undone_topic, plural(std::ssize(*logins), "login"), logins->begin()->first));
+                    undone_topic, plural(std::ssize(logins), "login"), logins.begin()->first));
   return lines;
 }
 

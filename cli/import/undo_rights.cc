@@ -23,9 +23,8 @@ bool names_undone(const Right& right) {
 Result<bool> has_access_control(Cluster& cluster) {
   constexpr std::int8_t any = 1;  // KIP-140
   const wire::DescribeAclsRequest request{any, std::string(undone_topic), any, {}, {}, any, any};
-  const auto response = cluster.ask<wire::DescribeAclsResponse>(Cluster::any_node, request);
-  TRY(response);
-  return response->error_code != wire::ErrorCode::security_disabled;
+  const auto response = TAKE(cluster.ask<wire::DescribeAclsResponse>(Cluster::any_node, request));
+  return response.error_code != wire::ErrorCode::security_disabled;
 }
 
 Rights missing_undone_rights(const Rights& rights) {
@@ -42,21 +41,18 @@ Rights missing_undone_rights(const Rights& rights) {
 
 Result<std::map<std::string, UserChange>> plan_undone_rights(Cluster& cluster) {
   std::map<std::string, UserChange> changes;
-  const auto is_controlled = has_access_control(cluster);
-  TRY(is_controlled);
-  if (!*is_controlled) return changes;
-  const auto users = read_users(cluster);
-  TRY(users);
-  for (const auto& [name, user] : *users)
+  const auto is_controlled = TAKE(has_access_control(cluster));
+  if (!is_controlled) return changes;
+  const auto users = TAKE(read_users(cluster));
+  for (const auto& [name, user] : users)
     if (Rights missing = missing_undone_rights(user.rights); !missing.empty())
       changes[name] = {.before = user, .added = std::move(missing)};
   return changes;
 }
 
 Status grant_undone_rights(Cluster& cluster) {
-  const auto changes = plan_undone_rights(cluster);
-  TRY(changes);
-  for (const auto& [name, change] : *changes) {
+  const auto changes = TAKE(plan_undone_rights(cluster));
+  for (const auto& [name, change] : changes) {
     TRY(change_user(cluster, name, change));
     TRY(await_user(cluster, name, [](const User& now) { return missing_undone_rights(now.rights).empty(); }));
   }

@@ -40,9 +40,8 @@ std::string TableFetch::table_folder() const { return store_.url() + '/' + lake:
 
 // The own table is described as if it kept its rows without limit, since no copy makes up for a shorter retention.
 Status TableFetch::plan(const std::vector<Offer>& offers) {
-  const auto loaded = lake::load_table_files({&store_, lake::topic_prefix(topic_.name)});
-  if (!loaded) return loaded.error();
-  if (const std::optional<lake::TableFiles>& own = *loaded)
+  const auto loaded = TAKE(lake::load_table_files({&store_, lake::topic_prefix(topic_.name)}));
+  if (const std::optional<lake::TableFiles>& own = loaded)
     own_ = describe_table({}, own->metadata, own->contents.files(), topic_.id);
   sources_ = offers_of(offers, topic_.name);
   std::erase_if(sources_, [this](const Offer& offer) {
@@ -73,14 +72,12 @@ Status TableFetch::await_stopped_worker() {
 }
 
 Status TableFetch::check_source(bucket::Bucket& source) {
-  const auto newest = lake::load_newest(source, lake::topic_prefix(topic_.name));
-  if (!newest) return newest.error();
-  const std::optional<lake::Version>& version = *newest;
+  const auto newest = TAKE(lake::load_newest(source, lake::topic_prefix(topic_.name)));
+  const std::optional<lake::Version>& version = newest;
   if (!version || version->metadata.progress.is_stopped || !version->metadata.progress.eras.follows(topic_.id))
     return Error{Code::io, "its table does not follow this topic; `edgelog status` says why"};
-  const auto starts = offsets_at(cluster_, topic_.name, at_start);
-  if (!starts) return starts.error();
-  if (own_.oldest_ms && is_behind(version->metadata.progress, *starts))
+  const auto starts = TAKE(offsets_at(cluster_, topic_.name, at_start));
+  if (own_.oldest_ms && is_behind(version->metadata.progress, starts))
     return Error{Code::io, "its table has fallen behind the log's retention; `edgelog status` says why"};
   std::error_code failure;
   const std::uintmax_t available = std::filesystem::space(store_.url(), failure).available;
@@ -92,14 +89,13 @@ Status TableFetch::check_source(bucket::Bucket& source) {
 
 Result<TableFetch::Outcome> TableFetch::stage(bucket::Bucket& source, const std::string& staging) {
   TRY(bucket::prepare({staging}));
-  const auto store = open_store({staging});
-  if (!store) return store.error();
+  const auto store = TAKE(open_store({staging}));
   const auto no_retention = [](const std::string&, const lake::Progress&) { return Duration{}; };
   const auto show = [](const lake::CopiedTable& table) {
     show_progress(printable(fmt::format("Fetching {}: {}", table.name, size_text(table.bytes))));
   };
   lake::CopiedTable table{topic_.name};
-  TRY(lake::copy_table(source, **store, {no_retention, show, io::wall_now()}, table));
+  TRY(lake::copy_table(source, *store, {no_retention, show, io::wall_now()}, table));
   TRY(lake::copy_records_of(topic_.name, source, store_, io::wall_now()));
   return Outcome{table.rows, table.bytes};
 }
@@ -124,14 +120,13 @@ Status TableFetch::swap_in(const std::string& staging, Outcome& outcome) {
 // A lake passes over names that begin with a dot. No erasure reaches the staged rows, so they never outlast the
 // command.
 Result<TableFetch::Outcome> TableFetch::perform(const Offer& source) {
-  const auto remote = open_remote_lake(cluster_, source.lake, source.urls);
-  if (!remote) return remote.error();
-  TRY(check_source(**remote));
+  const auto remote = TAKE(open_remote_lake(cluster_, source.lake, source.urls));
+  TRY(check_source(*remote));
   TRY(await_stopped_worker());
   const std::string staging = store_.url() + "/.fetching";
   std::error_code ignored;
   std::filesystem::remove_all(staging, ignored);
-  Result<Outcome> outcome = stage(**remote, staging);
+  Result<Outcome> outcome = stage(*remote, staging);
   const Status swapped = outcome ? swap_in(staging, *outcome) : Ok{};
   std::filesystem::remove_all(staging, ignored);
   TRY(swapped);

@@ -32,24 +32,21 @@ std::string cell_text(const lake::Columns& columns, const lake::Rows& rows, std:
 }  // namespace
 
 Result<std::vector<lake::Settings>> read_lake_settings(const std::string& path) {
-  const auto document = config::Document::from_file(path);
-  if (!document) return document.error();
+  const auto document = TAKE(config::Document::from_file(path));
   std::vector<lake::Settings> lakes;
-  for (const auto& [name, table] : document->root().named_tables("lake"))
+  for (const auto& [name, table] : document.root().named_tables("lake"))
     lakes.push_back(lake::read_settings(name, table));
   return lakes;
 }
 
 Result<std::shared_ptr<bucket::Bucket>> open_store(const bucket::Settings& settings) {
-  const auto store = bucket::open(settings);
-  if (!store) return store.error();
-  return bucket::with_retries(*store);
+  const auto store = TAKE(bucket::open(settings));
+  return bucket::with_retries(store);
 }
 
 Result<Matches> search_table(bucket::Bucket& store, const lake::Request& request, const VisitMatch& visit) {
-  const auto loaded = lake::load_table_files({&store, lake::topic_prefix(request.topic)});
-  if (!loaded) return loaded.error();
-  const std::optional<lake::TableFiles>& table = *loaded;
+  const auto loaded = TAKE(lake::load_table_files({&store, lake::topic_prefix(request.topic)}));
+  const std::optional<lake::TableFiles>& table = loaded;
   if (!table) return Error{Code::not_found, fmt::format("{} has no table {}", store.url(), request.topic)};
   const lake::Columns& columns = table->metadata.columns;
   lake::Eraser eraser({{request, {.all_rows = true}}});

@@ -34,10 +34,9 @@ Status LeavingLakes::add(Cluster& cluster, const Offer& leaving, const std::vect
   for (const auto& [topic, kept] : leaving.topics) {
     if (kept.lost) withdrawn.topics[topic].lost = kept.lost;
     if (!kept.oldest_ms || !cluster.topic(topic) || is_covered(staying, topic, history_of(kept))) continue;
-    const auto partitions = read_partitions(cluster, topic);
-    if (!partitions) return partitions.error();
+    const auto partitions = TAKE(read_partitions(cluster, topic));
     add_loss(withdrawn.topics[topic],
-             history_of(kept, log_complete_since_ms(cluster, *partitions), io::wall_now().value()));
+             history_of(kept, log_complete_since_ms(cluster, partitions), io::wall_now().value()));
     const std::string remedy = offers_of(staying, topic).empty() ? fmt::format("`edgelog setup HOST --lake {}`", topic)
                                                                  : fmt::format("`edgelog lake fetch {}`", topic);
     losses_text_ += fmt::format(
@@ -51,11 +50,10 @@ Status LeavingLakes::add(Cluster& cluster, const Offer& leaving, const std::vect
 Status LeavingLakes::withdraw(Cluster& cluster) const { return write_offers(cluster, withdrawn_); }
 
 Status readmit_lakes(Cluster& cluster, const std::vector<NodeId>& nodes) {
-  auto offers = read_offers(cluster);
-  if (!offers) return offers.error();
-  std::erase_if(*offers, [&](const Offer& offer) { return !offer.is_withdrawn || !is_lake_of(nodes, offer); });
-  for (Offer& offer : *offers) offer.is_withdrawn = false;
-  return write_offers(cluster, *offers);
+  auto offers = TAKE(read_offers(cluster));
+  std::erase_if(offers, [&](const Offer& offer) { return !offer.is_withdrawn || !is_lake_of(nodes, offer); });
+  for (Offer& offer : offers) offer.is_withdrawn = false;
+  return write_offers(cluster, offers);
 }
 
 }  // namespace edgelog::ops::cli

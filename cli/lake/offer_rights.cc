@@ -63,13 +63,12 @@ Result<std::vector<std::string>> protect_offers(Cluster& cluster, const std::str
                                                 UserChange& change) {
   const auto is_our_broker = brokers_protect_trail(cluster);
   if (name == "*" || (is_our_broker && *is_our_broker)) return std::vector<std::string>();
-  auto others = read_users(cluster);
-  if (!others) return others.error();
-  others->erase(name);
-  others->erase("*");
+  auto others = TAKE(read_users(cluster));
+  others.erase(name);
+  others.erase("*");
   const auto is_lake = [](const auto& user) { return announces_lake(user.second.rights); };
-  if (announces_lake(wanted) || std::ranges::any_of(*others, is_lake)) add_offer_rights(change);
-  return announces_lake(wanted) ? give_offer_rights(cluster, *others) : std::vector<std::string>();
+  if (announces_lake(wanted) || std::ranges::any_of(others, is_lake)) add_offer_rights(change);
+  return announces_lake(wanted) ? give_offer_rights(cluster, others) : std::vector<std::string>();
 }
 
 }  // namespace edgelog::ops::cli

@@ -48,10 +48,9 @@ Result<std::vector<QueryLink>> read_query_links(Cluster& cluster, const std::vec
   std::vector<QueryLink> links;
   for (const Group& group : groups) {
     if (!group.name.starts_with(query_group_prefix)) continue;
-    const auto texts = read_offset_metadata(cluster, group.name);
-    if (!texts) return texts.error();
+    const auto texts = TAKE(read_offset_metadata(cluster, group.name));
     QueryLink link{group.name.substr(query_group_prefix.size()), group.topics};
-    for (const auto& [topic, metadata] : *texts)
+    for (const auto& [topic, metadata] : texts)
       if (const auto stored = json::Object::parse(metadata); stored && stored->has("to")) {
         // Results that came from a former input may still be there.
         if (std::ranges::count(link.from, topic) == 0) link.from.push_back(topic);

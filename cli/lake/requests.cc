@@ -21,9 +21,8 @@ std::string id_in_hex(const Topic& topic) { return text::hex(as_text(topic.id));
 
 // Unlike the last stable offsets, these lie above the events that wait behind another producer's open transaction.
 Status record_high_watermarks(Cluster& cluster, lake::Request& request) {
-  const auto found = cluster.topic(request.topic);
-  if (!found) return found.error();
-  std::vector<Topic> topic{*found};
+  const auto found = TAKE(cluster.topic(request.topic));
+  std::vector<Topic> topic{found};
   add_offsets(cluster, topic);
   request.ends.clear();
   for (const Partition& partition : topic[0].partitions) {
@@ -92,8 +91,7 @@ Status ErasureTopic::create() {
 }
 
 Status ErasureTopic::catch_up() {
-  const auto ranges = ranges_since(cluster_, lake::erasures_topic, at_start);
-  if (!ranges) return ranges.error();
+  const auto ranges = TAKE(ranges_since(cluster_, lake::erasures_topic, at_start));
   const auto take = [this](const EventView& event) {
     const std::string key(event.key());
     if (key.starts_with(lake::description_prefix)) {
@@ -114,7 +112,7 @@ Status ErasureTopic::catch_up() {
     return true;
   };
   Reader reader(cluster_);
-  Range range = ranges->at(0);
+  Range range = ranges.at(0);
   for (range.from = std::max(range.from, next_); range.size() > 0; next_ = range.from)
     TRY(reader.read_retrying(lake::erasures_topic, range, take));
   return Ok{};
@@ -136,11 +134,10 @@ const lake::Reply* ErasureTopic::reply(const std::string& id, const std::string&
 Status mark_events(Cluster& cluster, lake::Request& request) {
   if (const auto topic = cluster.topic(request.topic); !topic && topic.error().code == Code::not_found) return Ok{};
   TRY(cluster.retrying([&] { return record_high_watermarks(cluster, request); }));
-  auto ranges = ranges_since(cluster, request.topic, at_start);
-  if (!ranges) return ranges.error();
-  ranges->resize(std::min(ranges->size(), request.ends.size()));
+  auto ranges = TAKE(ranges_since(cluster, request.topic, at_start));
+  ranges.resize(std::min(ranges.size(), request.ends.size()));
   // A user who may erase but not read the topic leaves no landmarks, and the lake goes by the records' times.
-  const Status noted = note_landmarks(cluster, *ranges, request);
+  const Status noted = note_landmarks(cluster, ranges, request);
   return noted || noted.error().code == Code::io ? Ok{} : noted;
 }
 
@@ -178,9 +175,8 @@ Status note_copy(Cluster& cluster, const std::string& original, const std::strin
     of = erasures.copies().at(name).original;
   }
   TRY(erasures.create());
-  const auto copy = cluster.topic(name);
-  if (!copy) return copy.error();
-  const std::string key = std::string(copy_key_prefix) + name, value = of + ' ' + id_in_hex(*copy);
+  const auto copy = TAKE(cluster.topic(name));
+  const std::string key = std::string(copy_key_prefix) + name, value = of + ' ' + id_in_hex(copy);
   Writer writer(cluster, lake::erasures_topic);
   TRY(writer.add(PartitionIndex{0}, as_bytes(key), as_bytes(value)));
   return writer.flush();

@@ -127,14 +127,11 @@ Result<SettingsCopy> SettingsCopy::plan(Cluster& from, Cluster& to) {
   SettingsCopy copy;
   for (std::string_view last; const SettingKind& kind : setting_kinds) {
     if (std::exchange(last, kind.topic) == kind.topic) continue;
-    auto old = read_settings(from, kind.topic);
-    if (!old) return old.error();
-    const auto present = read_settings(to, kind.topic);
-    if (!present) return present.error();
-    const auto deletes = deletes_settings(to, std::string(kind.topic));
-    if (!deletes) return deletes.error();
-    if (*deletes) copy.summary_.uncompacted.emplace_back(kind.topic);
-    copy.changes_.emplace_back(kind.topic, changes_for(std::move(*old), *present, copy.summary_));
+    auto old = TAKE(read_settings(from, kind.topic));
+    const auto present = TAKE(read_settings(to, kind.topic));
+    const auto deletes = TAKE(deletes_settings(to, std::string(kind.topic)));
+    if (deletes) copy.summary_.uncompacted.emplace_back(kind.topic);
+    copy.changes_.emplace_back(kind.topic, changes_for(std::move(old), present, copy.summary_));
   }
   for (Counts* counts : {&copy.summary_.copied, &copy.summary_.newer, &copy.summary_.replaced}) counts->erase("");
   return copy;

@@ -30,12 +30,11 @@ Result<bool> roll_bundles_out(Cluster& cluster, const std::vector<cli::PlannedSi
   TRY(cluster.refresh());
   cli::SiteLog log(cluster);
   const Duration wait = dry_run ? std::min(options.wait, seconds(30)) : options.wait;
-  const auto code = cli::roll_out(
+  const auto code = TAKE(cli::roll_out(
       sites,
       {.dry_run = dry_run, .allow_idle = options.allow_idle, .json = options.json, .uses = std::move(planned_uses)},
-      {cluster, log, options.signer, options.trial, wait, options.allow_loss}, {cluster, log, options.signer, wait});
-  TRY(code);
-  return *code == 0 || *code == cli::exit_sites_away;
+      {cluster, log, options.signer, options.trial, wait, options.allow_loss}, {cluster, log, options.signer, wait}));
+  return code == 0 || code == cli::exit_sites_away;
 }
 
 }  // namespace
@@ -43,20 +42,18 @@ Result<bool> roll_bundles_out(Cluster& cluster, const std::vector<cli::PlannedSi
 Status write_definition(Cluster& cluster, const cli::Signer& signer, pipeline::Definition definition) {
   definition.serial = cli::serial_after(definition.serial);
   definition.author = cli::author_name();
-  const auto signed_texts = signer.sign({pipeline::encode(definition)});
-  TRY(signed_texts);
+  const auto signed_texts = TAKE(signer.sign({pipeline::encode(definition)}));
   TRY(ensure_table(cluster, pipeline::topic));
   TableWriter writer(cluster, pipeline::topic);
-  writer.put(pipeline::record_key, signed_texts->front());
+  writer.put(pipeline::record_key, signed_texts.front());
   return writer.flush();
 }
 
 Status check_at_sites(const Planning& planning, const Plan& plan, const ApplyOptions& options) {
   if (plan.sites_to_check.empty()) return Ok{};
-  const auto accepted =
-      roll_bundles_out(planning.installation.cluster, plan.sites_to_check, options, field_uses_of(planning.folder));
-  TRY(accepted);
-  if (*accepted) return Ok{};
+  const auto accepted = TAKE(
+      roll_bundles_out(planning.installation.cluster, plan.sites_to_check, options, field_uses_of(planning.folder)));
+  if (accepted) return Ok{};
   return Error{Code::io, "not every online site accepts its bundle; nothing was changed"};
 }
 
@@ -69,9 +66,8 @@ Result<std::vector<std::string>> carry_out(const Planning& planning, const Plan&
   TRY(sentences);
   TRY(make_changes(plan, Stage::results));
   if (std::ranges::count(plan.changes, Stage::bundles, &Change::stage) == 0) return sentences;
-  const auto rolled_out = roll_bundles_out(cluster, planning.folder.sites, options, std::nullopt);
-  TRY(rolled_out);
-  if (*rolled_out) return sentences;
+  const auto rolled_out = TAKE(roll_bundles_out(cluster, planning.folder.sites, options, std::nullopt));
+  if (rolled_out) return sentences;
   return Error{Code::io,
                "the servers have the folder, but some sites lack their bundle; correct that, and repeat this command"};
 }

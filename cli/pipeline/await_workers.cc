@@ -91,13 +91,12 @@ Result<std::vector<std::string>> await_workers(Cluster& cluster, const Jobs& job
   Instant last_unwell = began, last_faultless = began, next_line = began + seconds(15);
   for (;; cluster.pause(milliseconds(500))) {
     TRY(cluster.retrying([&] { return cluster.refresh(); }));
-    const auto workers = read_workers(cluster);
-    TRY(workers);
-    const Progress progress = progress_of(cluster, *workers, jobs, digest);
+    const auto workers = TAKE(read_workers(cluster));
+    const Progress progress = progress_of(cluster, workers, jobs, digest);
     const Instant now = io::boottime_now();
     if (progress.faults.empty()) last_faultless = now;
     if (progress.reasons().empty() && now - last_unwell >= healthy_for)
-      return closing_sentences(*workers, progress, digest);
+      return closing_sentences(workers, progress, digest);
     if (progress.reasons().empty()) continue;
     last_unwell = now;
     if (now - last_faultless >= failing_for || now - began >= timeout) return not_running(progress);

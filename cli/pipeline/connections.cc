@@ -40,10 +40,9 @@ Status check_drafts(const DatabaseUrls& urls, const FolderOptions& options, cons
   TRY(io::make_folder(options.connections));
   for (const auto& [name, url] : urls)
     TRY(io::replace_file(pipeline::connection_path(options.connections, name), database_line(url)));
-  const auto folder = read_folder(options, hooks);
-  TRY(folder);
+  const auto folder = TAKE(read_folder(options, hooks));
   for (const auto& [name, url] : urls)
-    if (std::ranges::count(folder->jobs.connectors, name, &pipeline::ConnectorText::connection) == 0)
+    if (std::ranges::count(folder.jobs.connectors, name, &pipeline::ConnectorText::connection) == 0)
       return Error{Code::invalid, fmt::format("--connection: connect.toml has no connection = \"{}\"", name)};
   return Ok{};
 }
@@ -79,9 +78,8 @@ Result<std::string> ask_for_password(const std::string& name, const std::string&
 
 Status write_connection(const std::string& folder, const std::string& name, const std::string& url) {
   const std::string password_path = fmt::format("{}/{}.password", folder, name);
-  const auto password = ask_for_password(name, url, io::file_exists(password_path));
-  TRY(password);
-  if (!password->empty()) TRY(io::replace_file(password_path, *password + '\n', connection_mode));
+  const auto password = TAKE(ask_for_password(name, url, io::file_exists(password_path)));
+  if (!password.empty()) TRY(io::replace_file(password_path, password + '\n', connection_mode));
   std::string settings = database_line(url);
   if (io::file_exists(password_path)) settings += fmt::format("password_file = \"{}.password\"\n", name);
   return io::replace_file(pipeline::connection_path(folder, name), settings, connection_mode);
@@ -93,14 +91,13 @@ Result<std::vector<std::string>> define_connections(const std::vector<std::strin
                                                     const Hooks& hooks) {
   std::vector<std::string> paths;
   if (given.empty()) return paths;
-  const auto urls = parse_connections(given);
-  TRY(urls);
+  const auto urls = TAKE(parse_connections(given));
   if (!io::file_exists(options.connections))
     return Error{Code::not_found,
                  fmt::format("there is no folder {}; install edgelog-connect, and run `sudo edgelog setup HOST`",
                              options.connections)};
-  TRY(check_connections(*urls, options, hooks));
-  for (const auto& [name, url] : *urls) {
+  TRY(check_connections(urls, options, hooks));
+  for (const auto& [name, url] : urls) {
     TRY(write_connection(options.connections, name, url));
     paths.push_back(pipeline::connection_path(options.connections, name));
   }

@@ -54,9 +54,8 @@ Status check_layout(const std::filesystem::path& root) {
 // In UTF-8 with plain line ends, so that saving a file on another system changes nothing. Empty if it is absent.
 Result<std::string> read_settings_text(const std::string& path) {
   if (!io::file_exists(path)) return std::string();
-  const auto bytes = cli::read_given_file(path);
-  TRY(bytes);
-  return text::read_whole(*bytes, path);
+  const auto bytes = TAKE(cli::read_given_file(path));
+  return text::read_whole(bytes, path);
 }
 
 Status read_definition_files(const std::string& root, pipeline::Files& files) {
@@ -70,9 +69,8 @@ Status read_definition_files(const std::string& root, pipeline::Files& files) {
   if (error && error != std::errc::no_such_file_or_directory)
     return wrong_folder(fmt::format("read {}: {}", queries, error.message()));
   for (const std::string& path : paths) {
-    auto content = read_settings_text(fmt::format("{}/{}", root, path));
-    TRY(content);
-    if (!content->empty() || path.starts_with(pipeline::queries_prefix)) files[path] = std::move(*content);
+    auto content = TAKE(read_settings_text(fmt::format("{}/{}", root, path)));
+    if (!content.empty() || path.starts_with(pipeline::queries_prefix)) files[path] = std::move(content);
   }
   return Ok{};
 }
@@ -84,9 +82,8 @@ Status add_table_files(Folder& folder) {
       if (!table.file.starts_with(pipeline::queries_prefix) || !pipeline::is_definition_path(table.file))
         return wrong_folder(table.place +
                             ": expected the name of a file beside the query; make a source of any other table");
-      auto bytes = cli::read_given_file(fmt::format("{}/{}", folder.path, table.file));
-      TRY(bytes);
-      folder.definition.files[table.file] = std::move(*bytes);
+      auto bytes = TAKE(cli::read_given_file(fmt::format("{}/{}", folder.path, table.file)));
+      folder.definition.files[table.file] = std::move(bytes);
     }
   if (const std::size_t bytes = pipeline::encode(folder.definition).size(); bytes > pipeline::record_bytes_max)
     return wrong_folder(
@@ -119,9 +116,8 @@ Status check_with_workers(const Folder& folder, const std::string& connections) 
   if (folder.definition.files.contains(pipeline::connect_file))
     commands.push_back({"edgelog-connect", "check", folder.path + "/connect.toml", connections});
   for (const std::vector<std::string>& command : commands) {
-    const auto ended = run_program(command, "");
-    TRY(ended);
-    if (ended->code != 0) return wrong_folder(folder.path + ": correct the mistake above; nothing was changed");
+    const auto ended = TAKE(run_program(command, ""));
+    if (ended.code != 0) return wrong_folder(folder.path + ": correct the mistake above; nothing was changed");
   }
   return Ok{};
 }
@@ -129,9 +125,8 @@ Status check_with_workers(const Folder& folder, const std::string& connections) 
 Status read_fleet(const FolderOptions& options, Folder& folder) {
   const std::string fleet = folder.path + "/fleet";
   if (options.sites.empty() && !io::file_exists(fleet)) return Ok{};
-  auto sites = cli::read_fleet_folder(fleet, options.sites);
-  TRY(sites);
-  folder.sites = std::move(*sites);
+  auto sites = TAKE(cli::read_fleet_folder(fleet, options.sites));
+  folder.sites = std::move(sites);
   return Ok{};
 }
 
@@ -146,9 +141,8 @@ Status read_settings_files(const Hooks& hooks, Folder& folder) {
   TRY(read_topics(*topics, folder));
   TRY(read_rules(*rules, hooks, folder));
   if (!io::file_exists(folder.path + "/devices.csv")) return Ok{};
-  auto names = hooks.read_names(folder.path + "/devices.csv");
-  TRY(names);
-  folder.names = std::move(*names);
+  auto names = TAKE(hooks.read_names(folder.path + "/devices.csv"));
+  folder.names = std::move(names);
   return Ok{};
 }
 
@@ -177,16 +171,14 @@ Result<Jobs> read_jobs(const pipeline::Files& files) {
   Jobs jobs;
   for (const auto& [path, content] : files) {
     if (!path.ends_with(".toml") || path == pipeline::logins_file) continue;
-    const auto document = config::Document::from_text(content, path);
-    TRY(document);
+    const auto document = TAKE(config::Document::from_text(content, path));
     if (path == pipeline::connect_file) {
-      jobs.connectors = pipeline::connectors_in(*document);
+      jobs.connectors = pipeline::connectors_in(document);
       continue;
     }
-    auto query = streams::read_query(*document, path);
-    TRY(query);
-    const std::string name = query->name;
-    jobs.queries.emplace(name, std::move(*query));
+    auto query = TAKE(streams::read_query(document, path));
+    const std::string name = query.name;
+    jobs.queries.emplace(name, std::move(query));
   }
   return jobs;
 }
@@ -196,9 +188,8 @@ Result<Folder> read_folder(const FolderOptions& options, const Hooks& hooks) {
   while (folder.path.size() > 1 && folder.path.ends_with('/')) folder.path.pop_back();
   TRY(check_layout(folder.path));
   TRY(read_definition_files(folder.path, folder.definition.files));
-  auto jobs = read_jobs(folder.definition.files);
-  TRY(jobs);
-  folder.jobs = std::move(*jobs);
+  auto jobs = TAKE(read_jobs(folder.definition.files));
+  folder.jobs = std::move(jobs);
   TRY(check_connectors_name_connections(folder.jobs));
   TRY(read_settings_files(hooks, folder));
   folder.definition.topics = folder.jobs.outputs();

@@ -60,10 +60,9 @@ bool is_login_of_setup(std::string_view name) {
 }
 
 Status read_topics(const std::string& text, Folder& folder) {
-  const auto document = config::Document::from_text(text, "topics.toml");
-  TRY(document);
-  for (const std::string& name : document->root().keys()) {
-    const config::Table table = document->root().table(name);
+  const auto document = TAKE(config::Document::from_text(text, "topics.toml"));
+  for (const std::string& name : document.root().keys()) {
+    const config::Table table = document.root().table(name);
     if (!uplink::valid_event_topic(name)) table.refuse("", "the name of a topic of your own");
     TopicEntry& topic = folder.topics[name] = {retention_at(table, "retention"), std::nullopt};
     if (const auto in_lake = retention_at(table, "lake")) folder.definition.lake[name] = *in_lake;
@@ -71,17 +70,16 @@ Status read_topics(const std::string& text, Folder& folder) {
     if (topic.partitions && folder.jobs.creates(name))
       table.refuse("partitions", "no such key: the query or source that writes this topic decides that");
   }
-  return document->finish();
+  return document.finish();
 }
 
 Result<Logins> read_logins(const std::string& text) {
-  const auto document = config::Document::from_text(text, pipeline::logins_file);
-  TRY(document);
+  const auto document = TAKE(config::Document::from_text(text, pipeline::logins_file));
   Logins logins;
-  for (const std::string& name : document->root().keys()) {
-    const config::Table table = document->root().table(name);
+  for (const std::string& name : document.root().keys()) {
+    const config::Table table = document.root().table(name);
     Flags flags = flags_at(table, {"role", "topics", "outputs", "groups", "transactional_ids", "sites"});
-    TRY(document->root().is_table(name) ? Ok{} : document->finish());
+    TRY(document.root().is_table(name) ? Ok{} : document.finish());
     const auto rights =
         rights_of({name, words_at(table, "role"), words_at(table, "topics"), words_at(table, "outputs"),
                    words_at(table, "groups"), words_at(table, "transactional_ids"), words_at(table, "sites")});
@@ -91,20 +89,19 @@ Result<Logins> read_logins(const std::string& text) {
       table.refuse("", "the name of a person or a service; setup's logins stay as they are");
     logins[name] = {std::move(flags), *rights};
   }
-  TRY(document->finish());
+  TRY(document.finish());
   return logins;
 }
 
 Status read_rules(const std::string& text, const Hooks& hooks, Folder& folder) {
-  const auto document = config::Document::from_text(text, "rules.toml");
-  TRY(document);
+  const auto document = TAKE(config::Document::from_text(text, "rules.toml"));
   std::vector<std::pair<config::Table, Flags>> entries;
-  for (const config::Table& table : document->root().tables("rule")) {
+  for (const config::Table& table : document.root().tables("rule")) {
     table.required_text("devices");
     entries.emplace_back(table, flags_at(table, {"field", "alarm", "when", "above", "below", "for", "open_for",
                                                  "entry_between", "zone"}));
   }
-  TRY(document->finish());
+  TRY(document.finish());
   for (const auto& [table, flags] : entries) {
     auto rules = hooks.rules_of(table.text("devices", ""), flags);
     if (!rules)

@@ -45,25 +45,23 @@ Rights granted_rights(Rights rights) {
 
 Status plan_logins(const Planning& planning, const pipeline::Definition& before, Plan& plan) {
   const Logins& wanted = planning.folder.logins;
-  const auto made = read_logins(before.file(pipeline::logins_file));
-  TRY(made);
-  if (wanted.empty() && made->empty()) return Ok{};
+  const auto made = TAKE(read_logins(before.file(pipeline::logins_file)));
+  if (wanted.empty() && made.empty()) return Ok{};
   if (!planning.installation.has_logins()) {
     plan.notes.emplace_back("This log is used without a login, so logins.toml has no effect.");
     return Ok{};
   }
-  auto users = read_users(planning.installation.cluster);
-  TRY(users);
-  for (const auto& entry : *made) {
+  auto users = TAKE(read_users(planning.installation.cluster));
+  for (const auto& entry : made) {
     const std::string& name = entry.first;
-    if (wanted.contains(name) || !users->contains(name)) continue;
+    if (wanted.contains(name) || !users.contains(name)) continue;
     plan.changes.push_back(
         {.mark = '-',
          .text = "login " + name,
          .make = [&hooks = planning.hooks, name] { return hooks.run({"user", "remove", name}, {{"yes", "true"}}); },
          .loss = "locks out whoever uses it"});
   }
-  for (const auto& [name, login] : wanted) plan_login(planning.hooks, name, login, (*users)[name], plan);
+  for (const auto& [name, login] : wanted) plan_login(planning.hooks, name, login, users[name], plan);
   return Ok{};
 }
 

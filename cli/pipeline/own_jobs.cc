@@ -36,9 +36,8 @@ std::string connection_for(const pipeline::ConnectorText& connector, OwnJobs& ow
 
 Status add_own_connectors(const std::string& path, OwnJobs& own) {
   if (!io::file_exists(path)) return Ok{};
-  const auto document = config::Document::from_file(path);
-  TRY(document);
-  for (const pipeline::ConnectorText& connector : pipeline::connectors_in(*document)) {
+  const auto document = TAKE(config::Document::from_file(path));
+  for (const pipeline::ConnectorText& connector : pipeline::connectors_in(document)) {
     std::string& content = own.files[pipeline::connect_file];
     content += fmt::format("{}{}connection = \"{}\"\n", content.empty() ? "" : "\n", connector.settings,
                            connection_for(connector, own));
@@ -48,21 +47,18 @@ Status add_own_connectors(const std::string& path, OwnJobs& own) {
 
 Status add_own_query(const std::string& directory, const std::string& name, OwnJobs& own) {
   const std::string path = fmt::format("{}/{}.toml", directory, name), place = fmt::format("queries/{}.toml", name);
-  const auto bytes = io::read_file(path);
-  TRY(bytes);
-  const auto content = text::read_whole(*bytes, path);
-  TRY(content);
-  pipeline::Files files{{place, *content}};
-  const auto jobs = read_jobs(files);
-  TRY(jobs);
-  for (const streams::TableSpec& table : jobs->queries.at(name).tables) {
+  const auto bytes = TAKE(io::read_file(path));
+  const auto content = TAKE(text::read_whole(bytes, path));
+  pipeline::Files files{{place, content}};
+  const auto jobs = TAKE(read_jobs(files));
+  for (const streams::TableSpec& table : jobs.queries.at(name).tables) {
     if (table.file.empty()) continue;
     if (!table.file.starts_with(pipeline::queries_prefix) || !pipeline::is_definition_path(table.file))
       return Error{Code::invalid,
                    table.place + ": the file is not beside the query; move it there, or make a source of it"};
-    auto rows = io::read_file(fmt::format("{}/{}", directory, table.file.substr(pipeline::queries_prefix.size())));
-    TRY(rows);
-    files[table.file] = std::move(*rows);
+    auto rows =
+        TAKE(io::read_file(fmt::format("{}/{}", directory, table.file.substr(pipeline::queries_prefix.size()))));
+    files[table.file] = std::move(rows);
   }
   own.files.merge(files);
   return Ok{};

@@ -16,20 +16,18 @@ bool Plan::has_drift() const {
 // Zones come before the rules that need them. Logins go before the definition that remembers who made them.
 Result<Plan> make_plan(const Planning& planning) {
   TRY(planning.installation.cluster.refresh());
-  const auto applied = read_applied(planning.installation);
-  TRY(applied);
-  const pipeline::Definition before = applied->newest.value_or(pipeline::Definition{});
+  const auto applied = TAKE(read_applied(planning.installation));
+  const pipeline::Definition before = applied.newest.value_or(pipeline::Definition{});
   Plan plan;
   plan.definition = planning.folder.definition;
   plan.definition.serial = before.serial;
   TRY(plan_topics(planning, plan));
   note_former_topics(planning, before, plan);
   TRY(plan_lake(planning, before, plan));
-  const auto buildings = plan_sites(planning, plan);
-  TRY(buildings);
+  const auto buildings = TAKE(plan_sites(planning, plan));
   TRY(plan_logins(planning, before, plan));
-  TRY(plan_devices(planning, *buildings, plan));
-  TRY(plan_jobs(planning, *applied, plan));
+  TRY(plan_devices(planning, buildings, plan));
+  TRY(plan_jobs(planning, applied, plan));
   std::ranges::stable_sort(plan.changes, {}, &Change::stage);
   return plan;
 }

@@ -38,13 +38,12 @@ bool differs_from_stored(const Rules& known, const RuleChanges::Record& record) 
 }
 
 Status plan_rule(const DeviceRule& rule, const Folder& folder, const Rules& known, DeviceRecords& records, Plan& plan) {
-  const auto changes = plan_rules(known, {&rule, 1}, saving_of(rule, folder, known));
-  TRY(changes);
-  for (const auto& [key, value] : changes->records) value ? void(records[key] = value) : void(records.try_emplace(key));
-  const RuleChanges::Record& own = changes->records.back();
-  if (!differs_from_stored(known, own) && changes->replaced.empty()) return Ok{};
-  Change change{known.all().contains(own.key) || !changes->replaced.empty() ? '~' : '+', rule_title(rule)};
-  for (const DeviceRule& old : changes->replaced) {
+  const auto changes = TAKE(plan_rules(known, {&rule, 1}, saving_of(rule, folder, known)));
+  for (const auto& [key, value] : changes.records) value ? void(records[key] = value) : void(records.try_emplace(key));
+  const RuleChanges::Record& own = changes.records.back();
+  if (!differs_from_stored(known, own) && changes.replaced.empty()) return Ok{};
+  Change change{known.all().contains(own.key) || !changes.replaced.empty() ? '~' : '+', rule_title(rule)};
+  for (const DeviceRule& old : changes.replaced) {
     change.details.push_back("- " + old.condition());
     if (old.by != author_of_files) change.loss = "replaces a rule that " + old.by + " has set";
   }
@@ -122,9 +121,8 @@ Status plan_mutes(const Planning& planning, const Registry& registry, const Devi
   for (const auto& [key, entry] : registry.detectors().rules.all())
     if (records.contains(key)) gone.push_back(entry.rule);
   if (gone.empty()) return Ok{};
-  const auto mutes = read_mutes(planning.installation.cluster);
-  TRY(mutes);
-  const std::vector<Mute> outdated = outdated_mutes(*mutes, registry, gone, planning.folder.rules);
+  const auto mutes = TAKE(read_mutes(planning.installation.cluster));
+  const std::vector<Mute> outdated = outdated_mutes(mutes, registry, gone, planning.folder.rules);
   if (outdated.empty()) return Ok{};
   plan.changes.push_back({.mark = '-',
                           .text = plural(std::ssize(outdated), "mute") + " of those rules",

@@ -158,8 +158,7 @@ void keep_announced(const Workers& workers, JobTexts& before) {
 
 Status plan_jobs(const Planning& planning, const AppliedDefinition& applied, Plan& plan) {
   const Folder& folder = planning.folder;
-  const auto workers = read_workers(planning.installation.cluster);
-  TRY(workers);
+  const auto workers = TAKE(read_workers(planning.installation.cluster));
   const bool was_applied = applied.newest.has_value();
   pipeline::Files files = was_applied ? applied.newest->files : pipeline::Files();
   if (!was_applied)  // Elsewhere, or without sudo, every job counts as new.
@@ -167,16 +166,16 @@ Status plan_jobs(const Planning& planning, const AppliedDefinition& applied, Pla
   const auto read = read_jobs(files);
   const Jobs jobs = read ? *read : Jobs{};
   JobTexts before = texts_of(jobs, files, was_applied);
-  if (!was_applied) keep_announced(*workers, before);
-  if (!was_applied || !read) add_announced(*workers, before);
+  if (!was_applied) keep_announced(workers, before);
+  if (!was_applied || !read) add_announced(workers, before);
   const JobTexts after = texts_of(folder.jobs, folder.definition.files, was_applied);
   compare_jobs(std::move(before), after, plan);
   check_query_edits(planning.installation.cluster, jobs, folder.jobs, plan);
-  for (const auto* some : {&workers->reachable, &workers->absent})
+  for (const auto* some : {&workers.reachable, &workers.absent})
     if (!was_applied) check_none_is_forgotten(*some, after, plan);
-  check_no_rivals(*workers, after, plan);
-  check_workers_suffice(*workers, folder.jobs, plan);
-  compare_workers(*workers, applied, plan);
+  check_no_rivals(workers, after, plan);
+  check_workers_suffice(workers, folder.jobs, plan);
+  compare_workers(workers, applied, plan);
   return Ok{};
 }
 

@@ -70,13 +70,12 @@ Status plan_bundles(const Planning& planning, const cli::SiteLog& log, Plan& pla
       plan.sites_to_check.push_back(site);
   }
   if (lacking.empty()) return Ok{};
-  const auto ordered = read_ordered_bundles(planning.installation);
-  TRY(ordered);
+  const auto ordered = TAKE(read_ordered_bundles(planning.installation));
   for (const auto& [name, site] : examples) {
     Change& change = plan.changes.emplace_back();
     change.text = fmt::format("bundle {} at {}", name, some_of(lacking[name]));
     change.stage = Stage::bundles;
-    if (const auto old = ordered->find(site->row.agent); old != ordered->end())
+    if (const auto old = ordered.find(site->row.agent); old != ordered.end())
       change.details = changed_lines(bundle_lines(old->second), bundle_lines(*site->bundle));
   }
   for (const auto& [reason, agents] : skipped)

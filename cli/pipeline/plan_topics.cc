@@ -57,9 +57,8 @@ void plan_absent_topic(const Planning& planning, const std::string& name, const 
 }
 
 Status plan_retention(const Planning& planning, const std::string& name, std::int64_t wanted_ms, Plan& plan) {
-  const auto settings = topic_settings(planning.installation.cluster, name);
-  TRY(settings);
-  const TopicSetting* const setting = find_named(*settings, "retention.ms");
+  const auto settings = TAKE(topic_settings(planning.installation.cluster, name));
+  const TopicSetting* const setting = find_named(settings, "retention.ms");
   const auto stored = config::parse_integer(setting == nullptr ? "" : setting->value);
   if (!stored) return Error{Code::io, fmt::format("the brokers do not tell the retention of the topic {}", name)};
   if (std::max<std::int64_t>(*stored, 0) == wanted_ms) return Ok{};
@@ -87,10 +86,9 @@ void plan_partitions(const Hooks& hooks, const Topic& topic, std::int64_t wanted
 // A source gives this setting to a topic that it creates, but its login may change no existing one.
 Status plan_compaction_lag(const Planning& planning, const std::string& name, Plan& plan) {
   if (!planning.installation.cluster.topic(name)) return Ok{};
-  const auto settings = topic_settings(planning.installation.cluster, name);
-  TRY(settings);
-  const TopicSetting* const policy = find_named(*settings, "cleanup.policy");
-  const TopicSetting* const lag = find_named(*settings, rdkafka::compaction_lag_name);
+  const auto settings = TAKE(topic_settings(planning.installation.cluster, name));
+  const TopicSetting* const policy = find_named(settings, "cleanup.policy");
+  const TopicSetting* const lag = find_named(settings, rdkafka::compaction_lag_name);
   if (policy == nullptr || policy->value.find("compact") == std::string::npos || lag == nullptr || lag->overridden)
     return Ok{};
   const std::string setting = fmt::format("{}={}", rdkafka::compaction_lag_name, rdkafka::compaction_lag_ms);
@@ -165,17 +163,16 @@ Status plan_lake(const Planning& planning, const pipeline::Definition& before, P
   }
   std::erase_if(plan.definition.former_lake, [&](const auto& entry) { return wanted.contains(entry.first); });
   if (wanted.empty()) return Ok{};
-  auto lakes = read_offers_or_denial(planning.installation.cluster);
-  TRY(lakes);
-  std::erase_if(*lakes, [](const Offer& lake) { return lake.is_withdrawn || lake.urls.empty(); });
-  if (lakes->empty()) {
+  auto lakes = TAKE(read_offers_or_denial(planning.installation.cluster));
+  std::erase_if(lakes, [](const Offer& lake) { return lake.is_withdrawn || lake.urls.empty(); });
+  if (lakes.empty()) {
     plan.obstacles.emplace_back(
         "topics.toml has `lake`, but no server has a lake; run `sudo edgelog setup HOST --union-read`");
     plan.may_pass = true;
   }
   for (const auto& [topic, ms] : wanted)
     if (const auto old = before.lake.find(topic); old == before.lake.end() || old->second != ms)
-      plan_lake_topic(*lakes, topic, ms, plan);
+      plan_lake_topic(lakes, topic, ms, plan);
   return Ok{};
 }
 

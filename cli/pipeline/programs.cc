@@ -27,9 +27,8 @@ Result<Ended> run_in_child(const std::function<int()>& work, const std::string& 
     const int ended = work();
     return std::fflush(stdout) == 0 ? ended : 1;
   });
-  auto output = io::read_file(fmt::format("/proc/self/fd/{}", out.get()));
-  TRY(output);
-  return Ended{code, std::move(*output)};
+  auto output = TAKE(io::read_file(fmt::format("/proc/self/fd/{}", out.get())));
+  return Ended{code, std::move(output)};
 }
 
 Result<Ended> run_program(const std::vector<std::string>& words, const std::string& input) {

@@ -24,9 +24,8 @@ Status pull_jobs(const Installation& installation, const AppliedDefinition& appl
   if (applied.newest) {
     pulled.files = applied.newest->files;
   } else {
-    auto own = read_own_jobs(installation.root);
-    TRY(own);
-    pulled = {std::move(own->files), std::move(own->connections), {}, std::move(own->left_out)};
+    auto own = TAKE(read_own_jobs(installation.root));
+    pulled = {std::move(own.files), std::move(own.connections), {}, std::move(own.left_out)};
   }
   const auto jobs = read_jobs(pulled.files);
   const auto workers = read_workers(installation.cluster);
@@ -44,10 +43,9 @@ Status pull_jobs(const Installation& installation, const AppliedDefinition& appl
 
 // Of the lakes' retentions, the longest counts, so that applying the folder deletes nothing.
 Result<pipeline::Retentions> lake_retentions(Cluster& cluster) {
-  const auto lakes = read_offers(cluster);
-  TRY(lakes);
+  const auto lakes = TAKE(read_offers(cluster));
   pipeline::Retentions longest;
-  for (const Offer& lake : *lakes) {
+  for (const Offer& lake : lakes) {
     if (lake.is_withdrawn || lake.urls.empty()) continue;
     for (const auto& [topic, kept] : lake.topics) {
       std::int64_t& ms = longest.try_emplace(topic, kept.retention_ms).first->second;
@@ -58,8 +56,7 @@ Result<pipeline::Retentions> lake_retentions(Cluster& cluster) {
 }
 
 Status pull_topics(Cluster& cluster, const AppliedDefinition& applied, Pulled& pulled) {
-  const auto lake = applied.newest ? applied.newest->lake : lake_retentions(cluster);
-  TRY(lake);
+  const auto lake = TAKE(applied.newest ? applied.newest->lake : lake_retentions(cluster));
   std::vector<Topic> topics = cluster.topics();
   std::erase_if(topics, [](const Topic& topic) { return topic.internal() || topic.name.starts_with('_'); });
   add_retention(cluster, topics);
@@ -70,7 +67,7 @@ Status pull_topics(Cluster& cluster, const AppliedDefinition& applied, Pulled& p
     if (topic.cleanup != "compact")
       lines[topic.name] = fmt::format("retention = \"{}\"\n", retention_word(topic.retention_ms));
   }
-  for (const auto& [topic, ms] : *lake) lines[topic] += fmt::format("lake = \"{}\"\n", retention_word(ms));
+  for (const auto& [topic, ms] : lake) lines[topic] += fmt::format("lake = \"{}\"\n", retention_word(ms));
   std::string& content = pulled.files["topics.toml"];
   for (const auto& [topic, keys] : lines)
     add_paragraph(content, fmt::format("[{}]\n{}",
@@ -161,14 +158,13 @@ Status pull_sites(const Installation& installation, Pulled& pulled) {
   if (!installation.cluster.topic(fleet::sites_topic)) return Ok{};
   cli::SiteLog log(installation.cluster);
   TRY(log.read_on());
-  const auto bundles = read_ordered_bundles(installation);
-  TRY(bundles);
+  const auto bundles = TAKE(read_ordered_bundles(installation));
   std::map<std::string, fleet::Labels> sites;
   for (const auto& [agent, known] : log.sites()) {
     if (!known.record && known.labels.empty()) continue;
     fleet::Labels& labels = sites[agent] = known.labels;
-    const auto bundle = bundles->find(agent);
-    if (bundle == bundles->end()) {
+    const auto bundle = bundles.find(agent);
+    if (bundle == bundles.end()) {
       if (labels.erase("bundle") > 0)
         pulled.left_out.push_back(fmt::format("the bundle of {}, for which the log has no signed order", agent));
     } else if (!add_bundle(bundle->second, pulled.files)) {
@@ -195,14 +191,13 @@ Status write_like_parent(const std::filesystem::path& path, const std::string* c
 }  // namespace
 
 Result<Pulled> read_for_pull(const Installation& installation, bool with_names) {
-  const auto applied = read_applied(installation);
-  TRY(applied);
+  const auto applied = TAKE(read_applied(installation));
   Pulled pulled;
-  TRY(pull_jobs(installation, *applied, pulled));
-  TRY(pull_topics(installation.cluster, *applied, pulled));
+  TRY(pull_jobs(installation, applied, pulled));
+  TRY(pull_topics(installation.cluster, applied, pulled));
   TRY(pull_devices(installation.cluster, with_names, pulled));
   TRY(pull_sites(installation, pulled));
-  if (!applied->newest) TRY(pull_logins(installation, pulled));
+  if (!applied.newest) TRY(pull_logins(installation, pulled));
   return pulled;
 }
 

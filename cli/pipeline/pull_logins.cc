@@ -54,10 +54,9 @@ std::string login_lines(const Grant& grant) {
 
 Status pull_logins(const Installation& installation, Pulled& pulled) {
   if (!installation.has_logins()) return Ok{};
-  const auto users = read_users(installation.cluster);
-  TRY(users);
+  const auto users = TAKE(read_users(installation.cluster));
   std::vector<std::string> others;
-  for (const auto& [name, user] : *users) {
+  for (const auto& [name, user] : users) {
     if (is_login_of_setup(name) || name == "*" || name == "ANONYMOUS") continue;
     const Rights present = granted_rights(user.rights);
     const std::vector<Grant> grants = likely_grants(name, present);

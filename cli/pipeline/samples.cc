@@ -29,9 +29,8 @@ Status choose_mapping(const Folder& folder, const std::string& directory, Sample
   for (const cli::PlannedSite& planned : folder.sites) {
     if (!planned.bundle || (!site.agent.empty() && planned.row.agent != site.agent)) continue;
     const std::string bundle = fmt::format("{}/fleet/{}", folder.path, planned.row.bundle);
-    const auto settings = fleet::read_bundle(*planned.bundle, bundle);
-    TRY(settings);
-    for (const fleet::BundleInput& input : settings->inputs) {
+    const auto settings = TAKE(fleet::read_bundle(*planned.bundle, bundle));
+    for (const fleet::BundleInput& input : settings.inputs) {
       if (!input.mapping || (!site.input.empty() && input.name != site.input)) continue;
       site = {planned.row.agent, input.name,
               fleet::is_mapping_file(*input.mapping) ? bundle + '/' + *input.mapping : *input.mapping,
@@ -47,11 +46,10 @@ Status choose_mapping(const Folder& folder, const std::string& directory, Sample
 
 Result<SampleSite> site_of_case(const Folder& folder, const std::string& directory) {
   const std::string path = directory + "/test.toml";
-  const auto document = io::file_exists(path) ? config::Document::from_file(path) : config::Document::empty(path);
-  TRY(document);
-  const config::Table root = document->root();
+  const auto document = TAKE(io::file_exists(path) ? config::Document::from_file(path) : config::Document::empty(path));
+  const config::Table root = document.root();
   SampleSite site{root.text("agent", ""), root.text("input", ""), root.text("mapping", "")};
-  TRY(document->finish());
+  TRY(document.finish());
   if (site.mapping.empty()) TRY(choose_mapping(folder, directory, site));
   if (site.agent.empty()) site.agent = "home";
   return site;
@@ -65,17 +63,15 @@ void add_record(Samples& samples, std::string_view topic, std::string_view key, 
 }
 
 Status add_messages(const SampleSite& site, const std::string& path, Samples& samples) {
-  const auto messages = cli::read_given_file(path);
-  TRY(messages);
+  const auto messages = TAKE(cli::read_given_file(path));
   const auto translate = [&] {
     const std::array words{"try",    "--log-level",      "warning",     "--mapping",           site.mapping.c_str(),
                            "--site", site.agent.c_str(), "--time-zone", site.time_zone.c_str()};
     return agent::run_try_command(static_cast<int>(words.size()) - (site.time_zone.empty() ? 2 : 0), words.data());
   };
-  const auto ended = run_in_child(translate, *messages);
-  TRY(ended);
+  const auto ended = TAKE(run_in_child(translate, messages));
   std::int64_t time_ms = samples_begin_ms;
-  for (const std::string& line : text::split(ended->output, '\n')) {
+  for (const std::string& line : text::split(ended.output, '\n')) {
     const json::Object event = json::Object::parse(line).value_or(json::Object());
     if (event.has("refused"))
       samples.refusals.push_back(fmt::format("{}: {}", event.text("topic"), event.text("refused")));
@@ -84,17 +80,15 @@ Status add_messages(const SampleSite& site, const std::string& path, Samples& sa
     add_record(samples, event.text("stream"), event.text("key"), time_ms, event.value("value").raw,
                event.nested("headers"));
   }
-  if (ended->code == 0 || !samples.refusals.empty()) return Ok{};
+  if (ended.code == 0 || !samples.refusals.empty()) return Ok{};
   return Error{Code::invalid, path + ": the mapping cannot run; see above"};
 }
 
 Status add_given(const std::string& topic, const std::string& path, Samples& samples) {
-  const auto bytes = cli::read_given_file(path);
-  TRY(bytes);
-  const auto content = text::read_whole(*bytes, path);
-  TRY(content);
+  const auto bytes = TAKE(cli::read_given_file(path));
+  const auto content = TAKE(text::read_whole(bytes, path));
   std::int64_t time_ms = samples_begin_ms, number = 0;
-  for (std::string_view rest = *content; !rest.empty();) {
+  for (std::string_view rest = content; !rest.empty();) {
     const std::string_view line = text::take_until(rest, '\n');
     ++number;
     if (line.find_first_not_of(" \t") == std::string_view::npos) continue;
@@ -131,9 +125,8 @@ Result<Samples> read_samples(const Folder& folder, const std::string& directory)
   for (const std::string& topic : names_in(directory + "/given", ".jsonl"))
     TRY(add_given(topic, fmt::format("{}/given/{}.jsonl", directory, topic), samples));
   if (const std::string messages = directory + "/messages.txt"; io::file_exists(messages)) {
-    const auto site = site_of_case(folder, directory);
-    TRY(site);
-    TRY(add_messages(*site, messages, samples));
+    const auto site = TAKE(site_of_case(folder, directory));
+    TRY(add_messages(site, messages, samples));
   }
   if (!samples.records.empty() || !samples.refusals.empty()) return samples;
   return Error{Code::invalid,

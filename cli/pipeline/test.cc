@@ -87,11 +87,9 @@ class SeenFields {
 Status compare_dead_letters(const std::string& expected, const std::vector<std::string>& letters,
                             TestOutcome& outcome) {
   const std::string path = expected + "/dead-letters.txt";
-  const auto bytes = io::file_exists(path) ? cli::read_given_file(path) : std::string();
-  TRY(bytes);
-  const auto content = text::read_whole(*bytes, path);
-  TRY(content);
-  const std::vector<std::string> parts = text::split(*content, '\n');
+  const auto bytes = TAKE(io::file_exists(path) ? cli::read_given_file(path) : std::string());
+  const auto content = TAKE(text::read_whole(bytes, path));
+  const std::vector<std::string> parts = text::split(content, '\n');
   const auto has = [](const std::string& letter, const std::string& part) {
     return letter.find(part) != std::string::npos;
   };
@@ -139,19 +137,16 @@ std::string common_zone_of(const Folder& folder) {
 
 Result<TestOutcome> run_case(const Folder& folder, const std::string& name, bool updates, SeenFields& seen) {
   const std::string directory = fmt::format("{}/tests/{}", folder.path, name), expected = directory + "/expected";
-  auto samples = read_samples(folder, directory);
-  TRY(samples);
+  auto samples = TAKE(read_samples(folder, directory));
   std::vector<std::string> words{"edgelog-streams", "chain", folder.path + "/queries", common_zone_of(folder)};
   if (!updates && io::file_exists(expected)) words.push_back(expected);
-  const auto ended = run_program(words, samples->records);
-  TRY(ended);
-  if (ended->code > 1) return Error{Code::invalid, directory + ": correct the mistake above"};
+  const auto ended = TAKE(run_program(words, samples.records));
+  if (ended.code > 1) return Error{Code::invalid, directory + ": correct the mistake above"};
   TestOutcome outcome{name, {}};
-  if (ended->code == 1)
-    outcome.failures.emplace_back("the rows differ; if the change is right, run this with --update");
+  if (ended.code == 1) outcome.failures.emplace_back("the rows differ; if the change is right, run this with --update");
   RowsByTopic rows;
-  std::vector<std::string> letters = std::move(samples->refusals);
-  for (const std::string& line : text::split(ended->output, '\n')) {
+  std::vector<std::string> letters = std::move(samples.refusals);
+  for (const std::string& line : text::split(ended.output, '\n')) {
     const json::Object printed = json::Object::parse(line).value_or(json::Object()), row = printed.object("row");
     if (printed.text("topic") == streams::dead_letter_topic) {
       letters.push_back(fmt::format("query {}: {}: {}", row.text("query"), row.text("key"), row.text("reason")));
@@ -177,9 +172,8 @@ Result<std::vector<TestOutcome>> run_tests(const Folder& folder, bool updates) {
   SeenFields seen(folder);
   std::vector<TestOutcome> outcomes;
   for (const std::string& name : cases) {
-    auto outcome = run_case(folder, name, updates, seen);
-    TRY(outcome);
-    outcomes.push_back(std::move(*outcome));
+    auto outcome = TAKE(run_case(folder, name, updates, seen));
+    outcomes.push_back(std::move(outcome));
   }
   outcomes.push_back({"fields", seen.missing()});
   return outcomes;

@@ -30,9 +30,8 @@ std::string letter_mark(const LetterEvents& letter) {
 Status check_not_expired(Cluster& cluster, const importing::ImportRecord& record, std::int64_t request_id,
                          const importing::Target& target) {
   if (target.retention_ms < 0 || io::wall_now().value() - request_id < target.retention_ms) return Ok{};
-  const auto imports = importing::read_imports(cluster);
-  TRY(imports);
-  if (!imports->records.contains(record.id)) return Ok{};
+  const auto imports = TAKE(importing::read_imports(cluster));
+  if (!imports.records.contains(record.id)) return Ok{};
   return Error{Code::io, fmt::format("a replay into {} was interrupted, and its events have expired since; first run "
                                      "`edgelog import --undo {}`",
                                      record.topic, record.id)};
@@ -58,13 +57,11 @@ void EventWriter::note(const EventView& event) {
 // Erased events still have their sequence numbers, and an open transaction must not hide what is behind it.
 Status EventWriter::read_on() {
   if (next_.empty()) {
-    auto starts = offsets_at(cluster_, topic_, since_ms_);
-    TRY(starts);
-    next_ = std::move(*starts);
+    auto starts = TAKE(offsets_at(cluster_, topic_, since_ms_));
+    next_ = std::move(starts);
   }
-  const auto log = erasing::whole_log(cluster_, topic_);
-  TRY(log);
-  next_.resize(log->size());
+  const auto log = TAKE(erasing::whole_log(cluster_, topic_));
+  next_.resize(log.size());
   Reader reader(cluster_, Reader::Isolation::uncommitted);
   reader.share(TakenBack());
   reader.select_sites(Search{topic_, {site_ + '/'}}.site_tags());
@@ -72,7 +69,7 @@ Status EventWriter::read_on() {
     note(event);
     return true;
   };
-  for (Range range : *log) {
+  for (Range range : log) {
     std::int64_t& next = next_.at(static_cast<std::size_t>(range.partition.value()));
     if (range.to < next) return Error{Code::io, fmt::format("the topic {} was replaced or restored meanwhile", topic_)};
     for (range.from = std::max(range.from, next); range.size() > 0; next = range.from) {
@@ -93,10 +90,8 @@ std::int64_t EventWriter::stored(std::int64_t request_id) const {
 // The record lets the site's viewers see the events, and `edgelog import --undo` take them back.
 Result<importing::ImportRecord> EventWriter::record_for(std::int64_t request_id,
                                                         const std::vector<LetterEvents>& letters) {
-  const auto topic = cluster_.topic(topic_);
-  TRY(topic);
-  importing::ImportRecord record{replay_import_id(site_, request_id, topic_), site_, topic_,
-                                 text::base64url(topic->id)};
+  const auto topic = TAKE(cluster_.topic(topic_));
+  importing::ImportRecord record{replay_import_id(site_, request_id, topic_), site_, topic_, text::base64url(topic.id)};
   record.partition = uplink::partition_of(site_, static_cast<std::int32_t>(next_.size()));
   record.offset = next_.at(static_cast<std::size_t>(record.partition.value()));
   record.readings = record.id;
@@ -156,29 +151,26 @@ Status EventWriter::store(const importing::ImportRecord& record, const Batch& ba
 
 Status EventWriter::write(std::int64_t request_id, const std::vector<LetterEvents>& letters,
                           const importing::Target& target, const IsOpen& is_open) {
-  auto undone = read_undone(cluster_);
-  TRY(undone);
-  undone_ = std::move(*undone);
+  auto undone = TAKE(read_undone(cluster_));
+  undone_ = std::move(undone);
   TRY(read_on());
-  auto record = record_for(request_id, letters);
-  TRY(record);
+  auto record = TAKE(record_for(request_id, letters));
   const std::int64_t batch_bytes = std::min<std::int64_t>(1'000'000, target.message_bytes_max) / 2;
   if (!next_batch(letters, batch_bytes).empty()) {
-    if (undone_.contains(record->producer())) return Error{Code::closed, "the replay was undone"};
-    TRY(check_not_expired(cluster_, *record, request_id, target));
-    TRY(write_record(cluster_, *record));
-    TRY(store_all(*record, letters, batch_bytes, is_open));
+    if (undone_.contains(record.producer())) return Error{Code::closed, "the replay was undone"};
+    TRY(check_not_expired(cluster_, record, request_id, target));
+    TRY(write_record(cluster_, record));
+    TRY(store_all(record, letters, batch_bytes, is_open));
   }
-  record->events = stored(request_id);
-  return record->events > 0 ? write_record(cluster_, *record) : Ok{};
+  record.events = stored(request_id);
+  return record.events > 0 ? write_record(cluster_, record) : Ok{};
 }
 
 Status EventWriter::store_all(const importing::ImportRecord& record, const std::vector<LetterEvents>& letters,
                               std::int64_t batch_bytes, const IsOpen& is_open) {
   for (Batch batch; !(batch = next_batch(letters, batch_bytes)).empty();) {
-    const auto goes_on = is_open();
-    TRY(goes_on);
-    if (!*goes_on) return Ok{};
+    const auto goes_on = TAKE(is_open());
+    if (!goes_on) return Ok{};
     TRY(store(record, batch));
   }
   return Ok{};

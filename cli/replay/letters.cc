@@ -26,8 +26,7 @@ bool is_selected(const Selection& selection, const Letter& letter) {
 
 Status read_letters_of(Cluster& cluster, const std::string& topic, const Selection& selection,
                        const TakeLetters& take) {
-  auto ranges = ranges_since(cluster, topic, selection.from_ms);
-  TRY(ranges);
+  auto ranges = TAKE(ranges_since(cluster, topic, selection.from_ms));
   std::vector<Letter> letters;
   json::Reader json;
   const Reader::Visit visit = [&](const EventView& record) {
@@ -36,7 +35,7 @@ Status read_letters_of(Cluster& cluster, const std::string& topic, const Selecti
     return letters.size() < replay_places_max;
   };
   Reader reader(cluster);
-  for (Range& range : *ranges)
+  for (Range& range : ranges)
     while (range.size() > 0) {
       show_progress(fmt::format("Reading partition {} of {}: {} left", range.partition.value(), topic,
                                 plural(range.size(), "dead letter")));

@@ -74,14 +74,13 @@ class Planner {
   Status add_message(const Letter& letter) {
     const std::uint64_t id = id_of(letter);
     if (ledger_.standing_of(letter.subject, letter.place.time_ms).state == State::replayed) return Ok{};
-    const auto remapped = remapper_.map(letter);
-    TRY(remapped);
-    const ReplayReader site{ReplayReader::Kind::mapping, remapped->site};
-    if (!remapped->obstacle.empty()) {
-      plan_.obstacles.add(site.name.empty() ? "agent " + letter.agent : owner_text(site), remapped->obstacle);
+    const auto remapped = TAKE(remapper_.map(letter));
+    const ReplayReader site{ReplayReader::Kind::mapping, remapped.site};
+    if (!remapped.obstacle.empty()) {
+      plan_.obstacles.add(site.name.empty() ? "agent " + letter.agent : owner_text(site), remapped.obstacle);
     } else if (add_place(site, letter.subject.topic, letter.place, {letter.place.time_ms, id})) {
       plan_.inputs.insert(letter.input);
-      count_events(*remapped, plan_.readers[site]);
+      count_events(remapped, plan_.readers[site]);
     }
     return Ok{};
   }
@@ -118,9 +117,8 @@ class Planner {
 
   Status learn_whether_split(const ReplayReader& reader) {
     if (reader.kind != ReplayReader::Kind::query || is_split_.contains(reader)) return Ok{};
-    const auto checkpoints = read_offset_metadata(cluster_, std::string(cli::query_group_prefix) + reader.name);
-    TRY(checkpoints);
-    is_split_[reader] = std::ranges::any_of(*checkpoints, [](const OffsetMetadata& checkpoint) {
+    const auto checkpoints = TAKE(read_offset_metadata(cluster_, std::string(cli::query_group_prefix) + reader.name));
+    is_split_[reader] = std::ranges::any_of(checkpoints, [](const OffsetMetadata& checkpoint) {
       return json::Object::parse(checkpoint.text).value_or(json::Object()).integer("split") == 1;
     });
     return Ok{};

@@ -121,18 +121,15 @@ Result<Remapper::Bench*> Remapper::bench_for(const Letter& letter, const std::st
 
 Status Remapper::translate(const Letter& letter, Remapped& remapped) {
   const Object told = Object::parse(json_, letter.value);
-  const auto payload = whole_payload_in(told);
-  TRY(payload);
-  const auto site = mappings_.site_of(letter);
-  TRY(site);
-  remapped.site = *site;
-  const auto bench = bench_for(letter, *site);
-  TRY(bench);
-  agent::Translator& translator = (*bench)->translator;
+  const auto payload = TAKE(whole_payload_in(told));
+  const auto site = TAKE(mappings_.site_of(letter));
+  remapped.site = site;
+  const auto bench = TAKE(bench_for(letter, site));
+  agent::Translator& translator = bench->translator;
   const std::string topic = told.text("topic", json::Object::no_limit);
-  TRY(check_needs_no_site(translator.mapping(), topic, *payload));
+  TRY(check_needs_no_site(translator.mapping(), topic, payload));
   const agent::Payload payloads[] = {
-      {.bytes = as_bytes(*payload),
+      {.bytes = as_bytes(payload),
        .converted = told.has("payload"),
        .position = static_cast<std::size_t>(std::max<std::int64_t>(told.count("position"), 0))}};
   const auto messages = translator.translate(topic, payloads, false, WallMillis{letter.arrival_ms});
@@ -175,9 +172,8 @@ Result<Remapped> Remapper::map(const Letter& letter) {
   Remapped remapped;
   if (const Status translated = translate(letter, remapped); !translated)
     return Remapped{.site = remapped.site, .obstacle = translated.error().what};
-  const auto obstacle = obstacle_in_topics(remapped);
-  TRY(obstacle);
-  if (!obstacle->empty()) return Remapped{.site = remapped.site, .obstacle = *obstacle};
+  const auto obstacle = TAKE(obstacle_in_topics(remapped));
+  if (!obstacle.empty()) return Remapped{.site = remapped.site, .obstacle = obstacle};
   remapped.erased = static_cast<std::int64_t>(std::erase_if(
       remapped.events, [&](const ReplayedEvent& event) { return is_erased(event, remapped.site, letter.arrival_ms); }));
   return remapped;

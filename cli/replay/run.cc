@@ -84,9 +84,8 @@ class Run {
   Status list_places(const ReplayReader& reader, const ReaderPlan& plan) {
     for (Unlisted unlisted(reader, plan);;) {
       TRY(read_ledger(cluster_, ledger_));
-      const auto has_listed = unlisted.list_next(cluster_, ledger_);
-      TRY(has_listed);
-      if (!*has_listed) return Ok{};
+      const auto has_listed = TAKE(unlisted.list_next(cluster_, ledger_));
+      if (!has_listed) return Ok{};
     }
   }
 
@@ -112,9 +111,8 @@ class Run {
 
   Status await_answers(Duration wait) {
     for (Instant give_up = io::boottime_now() + wait;; cluster_.pause(milliseconds(300))) {
-      const auto has_news = read_ledger(cluster_, ledger_);
-      TRY(has_news);
-      if (*has_news) give_up = io::boottime_now() + wait;
+      const auto has_news = TAKE(read_ledger(cluster_, ledger_));
+      if (has_news) give_up = io::boottime_now() + wait;
       const auto busy = std::ranges::find_if(plan_.readers, [this](const auto& entry) {
         return entry.first.kind != ReplayReader::Kind::mapping && has_open_request(entry.first);
       });

@@ -19,9 +19,8 @@ Result<agent::Mapping> in_zone(Result<agent::Mapping> mapping, const std::string
 
 Result<agent::Mapping> read_given_mapping(const MappingChoice& choice) {
   std::string name;
-  const auto bundle = cli::bundle_of_mapping(choice.mapping, name);
-  TRY(bundle);
-  return in_zone(agent::read_bundle_mapping(*bundle, name, bundle->name), choice.time_zone);
+  const auto bundle = TAKE(cli::bundle_of_mapping(choice.mapping, name));
+  return in_zone(agent::read_bundle_mapping(bundle, name, bundle.name), choice.time_zone);
 }
 
 }  // namespace
@@ -74,10 +73,9 @@ Result<agent::Mapping> SiteMappings::mapping_in_bundle(const Letter& letter) con
   const Error unknown_mapping{Code::not_found, "no applied bundle names the mapping of its input; give --mapping"};
   const auto bundle = bundles_.find(letter.agent);
   if (bundle == bundles_.end()) return unknown_mapping;
-  const auto settings = fleet::read_bundle(bundle->second, bundle->second.name);
-  TRY(settings);
-  const auto input = std::ranges::find(settings->inputs, letter.input, &fleet::BundleInput::name);
-  if (input == settings->inputs.end() || !input->mapping) return unknown_mapping;
+  const auto settings = TAKE(fleet::read_bundle(bundle->second, bundle->second.name));
+  const auto input = std::ranges::find(settings.inputs, letter.input, &fleet::BundleInput::name);
+  if (input == settings.inputs.end() || !input->mapping) return unknown_mapping;
   return in_zone(agent::read_bundle_mapping(bundle->second, *input->mapping, bundle->second.name),
                  choice_.time_zone.empty() ? input->time_zone.value_or("") : choice_.time_zone);
 }

@@ -44,9 +44,8 @@ Status SiteReplay::await_other_run(const ReplayRequest& request) {
   for (const Instant give_up = io::boottime_now() + cluster_.options().timeout; io::boottime_now() < give_up;) {
     show_progress("Waiting for another replay of " + site_.name);
     cluster_.pause(milliseconds(200));
-    const auto goes_on = is_open(request);
-    TRY(goes_on);
-    if (!*goes_on) break;
+    const auto goes_on = TAKE(is_open(request));
+    if (!goes_on) break;
   }
   return Ok{};
 }
@@ -70,11 +69,10 @@ Result<SiteReplay::EventsByTopic> SiteReplay::map_again(const ReplayRequest& req
   remapper_.forget_targets();
   EventsByTopic by_topic;
   for (const Letter& letter : letters) {
-    auto remapped = remapper_.map(letter);
-    TRY(remapped);
+    auto remapped = TAKE(remapper_.map(letter));
     outcome.failures[letter.place] = ReplayFailure::rejected;
-    if (remapped->obstacle.empty()) outcome.failures.erase(letter.place);
-    add_by_topic(std::move(*remapped), planned(request, letter.place)->letter_id, by_topic);
+    if (remapped.obstacle.empty()) outcome.failures.erase(letter.place);
+    add_by_topic(std::move(remapped), planned(request, letter.place)->letter_id, by_topic);
   }
   return by_topic;
 }
@@ -82,11 +80,10 @@ Result<SiteReplay::EventsByTopic> SiteReplay::map_again(const ReplayRequest& req
 Result<ReplayOutcome> SiteReplay::write_events(const ReplayRequest& request) {
   constexpr std::int64_t clock_error_ms = 3'600'000;
   ReplayOutcome outcome;
-  const auto by_topic = map_again(request, outcome);
-  TRY(by_topic);
+  const auto by_topic = TAKE(map_again(request, outcome));
   request_ids_.insert(request.id);
   const std::int64_t since_ms = std::max<std::int64_t>(0, oldest_ms_ - clock_error_ms);
-  for (const auto& [topic, letters] : *by_topic) {
+  for (const auto& [topic, letters] : by_topic) {
     EventWriter& writer = writers_.try_emplace(topic, cluster_, site_.name, topic, since_ms).first->second;
     const Status written = writer.write(request.id, letters, remapper_.target(topic), [&] { return is_open(request); });
     if (!written && written.error().code != Code::closed) return written.error();
@@ -106,12 +103,10 @@ Status SiteReplay::finish_open_request() {
 Status SiteReplay::finish(const ReplayRequest& request) {
   TRY(await_other_run(request));
   if (request.id <= ledger_.mark_of(site_)) return Ok{};
-  const auto outcome = write_events(request);
-  TRY(outcome);
-  const auto is_ours = is_open(request);
-  TRY(is_ours);
-  if (!*is_ours) return Ok{};
-  TRY(write_replay_outcome(cluster_, request, *outcome));
+  const auto outcome = TAKE(write_events(request));
+  const auto is_ours = TAKE(is_open(request));
+  if (!is_ours) return Ok{};
+  TRY(write_replay_outcome(cluster_, request, outcome));
   return confirm_replay(cluster_, site_, request.id);
 }
 

@@ -97,12 +97,11 @@ Result<ClusterConfig> read_cluster_config(std::int64_t node, const std::vector<s
   std::set<NodeId> nodes;
   bool local = true;
   for (const std::string& text : brokers) {
-    auto broker = read_broker(text);
-    if (!broker) return std::move(broker).error();
-    if (!nodes.insert(broker->first).second)
-      return Error{Code::invalid, "cluster: two brokers have the number " + std::to_string(broker->first.value())};
-    local = local && text::is_loopback(broker->second.host);
-    out.brokers.push_back(std::move(*broker));
+    auto broker = TAKE(read_broker(text));
+    if (!nodes.insert(broker.first).second)
+      return Error{Code::invalid, "cluster: two brokers have the number " + std::to_string(broker.first.value())};
+    local = local && text::is_loopback(broker.second.host);
+    out.brokers.push_back(std::move(broker));
   }
   std::sort(out.brokers.begin(), out.brokers.end());
   if (!nodes.contains(out.node))

@@ -112,9 +112,8 @@ struct StoppedBroker {
     auto opened_store = open_stopped(*disk, node, inspect);
     if (!opened_store && opened_store.error().code != Code::not_found) return std::move(opened_store).error();
     if (opened_store) store = std::move(*opened_store);
-    auto opened_bucket = remote.open();
-    if (!opened_bucket) return std::move(opened_bucket).error();
-    blocking_bucket = std::move(*opened_bucket);
+    auto opened_bucket = TAKE(remote.open());
+    blocking_bucket = std::move(opened_bucket);
     if (blocking_bucket) bucket.emplace(loop, remote.bucket, blocking_bucket);
     return Ok{};
   }
@@ -224,19 +223,16 @@ Status recover(Recovery how, const std::string& directory, NodeId node, const Re
   TRY(check_owner(directory));
   std::optional<StoppedBroker> stopped(std::in_place);
   TRY(stopped->open(directory, node, remote, true));
-  const auto survivor = list_holdings(*stopped, how.mode);
-  if (!survivor) return survivor.error();
-  const auto agreed = agree_to_losses(how, *survivor);
-  if (!agreed) return agreed.error();
-  if (!*agreed) return Ok{};
-  if (how.mode == Recovery::Mode::together) return recover_together(*stopped, *survivor);
+  const auto survivor = TAKE(list_holdings(*stopped, how.mode));
+  const auto agreed = TAKE(agree_to_losses(how, survivor));
+  if (!agreed) return Ok{};
+  if (how.mode == Recovery::Mode::together) return recover_together(*stopped, survivor);
   // Opening the store for writing counts as a start, so it has to wait for the consent.
   TRY(stopped.emplace().open(directory, node, remote, false));
-  TRY(recover_alone(*stopped, *survivor));
+  TRY(recover_alone(*stopped, survivor));
   TRY(stopped.emplace().open(directory, node, remote, true));
-  const auto metadata = cluster::surviving_metadata(*stopped->store);
-  if (!metadata) return metadata.error();
-  return check_recovered(*survivor, cluster::surviving_partitions(*stopped->store, metadata->controller));
+  const auto metadata = TAKE(cluster::surviving_metadata(*stopped->store));
+  return check_recovered(survivor, cluster::surviving_partitions(*stopped->store, metadata.controller));
 }
 
 }  // namespace edgelog::broker

@@ -118,20 +118,18 @@ Status load_certificates(const ListenerConfig& config, Listeners& all) {
 Result<Listeners> read_listeners(const ListenerConfig& config) {
   Listeners all;
   if (!config.listen.empty() || config.listeners.empty()) {
-    auto open = read_open_port(config);
-    if (!open) return std::move(open).error();
-    all.ports.push_back(std::move(*open));
+    auto open = TAKE(read_open_port(config));
+    all.ports.push_back(std::move(open));
   } else if (!config.advertised.empty()) {
     return Error{Code::invalid, "advertised: it belongs to `listen`, which is not set; use advertised_listeners"};
   }
   if (config.listeners.size() > listeners_max)
     return Error{Code::invalid, fmt::format("listeners: expected at most {}", listeners_max)};
   for (const std::string& text : config.listeners) {
-    auto port = read_guarded_port(text);
-    if (!port) return std::move(port).error();
-    if (const std::string& name = port->settings.address.listener; find_port(all, name) != nullptr)
+    auto port = TAKE(read_guarded_port(text));
+    if (const std::string& name = port.settings.address.listener; find_port(all, name) != nullptr)
       return Error{Code::invalid, "listeners: two have the name " + name};
-    all.ports.push_back(std::move(*port));
+    all.ports.push_back(std::move(port));
   }
   for (const std::string& text : config.advertised_listeners) TRY(read_advertised(text, all));
   TRY(load_certificates(config, all));

@@ -80,15 +80,14 @@ void add_loss(restore::Balance& balance, const cluster::SurvivorLoss& loss) {
 
 // The generation in which this broker's cluster was last at work. Empty: the bucket has nothing of that cluster.
 Result<std::string> last_generation(bucket::Bucket& bucket, const std::string& own, const std::string& cluster_id) {
-  auto all = restore::read_generations(bucket);
-  if (!all) return all.error();
-  std::erase_if(*all, [&](const restore::FoundGeneration& each) {
+  auto all = TAKE(restore::read_generations(bucket));
+  std::erase_if(all, [&](const restore::FoundGeneration& each) {
     if (!each.backup) return true;
     if (!own.empty()) return each.name != own && !each.backup->generation.descends_from(own);
     return !cluster_id.empty() && each.backup->cluster_id != cluster_id;
   });
-  if (all->empty()) return std::string();
-  const auto chosen = restore::choose_generation(*all, "");
+  if (all.empty()) return std::string();
+  const auto chosen = restore::choose_generation(all, "");
   if (chosen) return chosen->name;
   if (own.empty()) return Error{chosen.error().code, "several clusters have used it"};
   return own;
@@ -160,18 +159,16 @@ Status check_recovered(const cluster::Survivor& planned, const std::vector<clust
 }
 
 Status print_forgotten_topics(bucket::Bucket& bucket, const tier::Snapshot& metadata, const std::string& cluster_id) {
-  const auto generation = last_generation(bucket, metadata.generation.name, cluster_id);
-  if (!generation) return generation.error();
-  if (generation->empty()) return Ok{};
-  const auto findings = restore::survey({bucket, Prng(0)}, nullptr, *generation);
-  if (!findings) return findings.error();
-  const auto topics = forgotten_topics(*findings, metadata.controller);
+  const auto generation = TAKE(last_generation(bucket, metadata.generation.name, cluster_id));
+  if (generation.empty()) return Ok{};
+  const auto findings = TAKE(restore::survey({bucket, Prng(0)}, nullptr, generation));
+  const auto topics = forgotten_topics(findings, metadata.controller);
   if (topics.empty()) return Ok{};
   fmt::print("\nThe bucket has history that this broker does not know:\n");
   for (const auto& [name, topic] : topics)
     fmt::print("  {:<32} {}{}\n", name, event_count_text(topic.events), arrival_text(" since", topic.since_ms));
   // A take-over reaches only the generation from which the recovered metadata comes.
-  if (*generation == metadata.generation.name || cluster_id.empty())
+  if (generation == metadata.generation.name || cluster_id.empty())
     fmt::print(remedy_by_take_over, bucket.url());
   else
     fmt::print(remedy_by_restore, bucket.url());

@@ -25,12 +25,11 @@ bool may_have_history(const std::string& data_directory) {
 
 Status check_remote(const bucket::Settings& settings, const std::string& data_directory) {
   if (settings.url.empty()) return Ok{};
-  const auto opened = bucket::open(settings);
-  if (!opened) return opened.error();
+  const auto opened = TAKE(bucket::open(settings));
   // A folder that should hold history and has no marker is not mounted, and must not get one.
   if (!may_have_history(data_directory)) TRY(bucket::prepare(settings));
-  TRY(bucket::probe(**opened, {seconds(30)}));
-  fmt::print("{} stores, reads, lists and deletes objects.\n", (*opened)->url());
+  TRY(bucket::probe(*opened, {seconds(30)}));
+  fmt::print("{} stores, reads, lists and deletes objects.\n", opened->url());
   return Ok{};
 }
 

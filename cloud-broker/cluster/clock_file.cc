@@ -55,10 +55,9 @@ void ClockFile::store(const ClockHistory& history) {
 }
 
 Status ClockFile::store_now(const ClockHistory& history) {
-  auto file = disklog::write_file(disk_, new_clock_name, as_bytes(clock_text(history)));
-  if (!file) return std::move(file).error();
-  auto synced = disk_.sync_now(*file);
-  disk_.close(*file);
+  auto file = TAKE(disklog::write_file(disk_, new_clock_name, as_bytes(clock_text(history))));
+  auto synced = disk_.sync_now(file);
+  disk_.close(file);
   TRY(std::move(synced));
   TRY(disk_.rename(new_clock_name, clock_name));
   return disk_.sync_directory("");

@@ -44,9 +44,8 @@ bool follows_recovered_leader(const raft::Core& core, port::Disk& disk) {
 }  // namespace
 
 Status consent_to_loss(port::Disk& disk) {
-  auto file = disk.open(consent_file, port::OpenMode::fresh);
-  if (!file) return std::move(file).error();
-  disk.close(*file);
+  auto file = TAKE(disk.open(consent_file, port::OpenMode::fresh));
+  disk.close(file);
   return disk.sync_now({std::string(consent_file)}, {""});
 }
 

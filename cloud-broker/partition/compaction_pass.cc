@@ -182,20 +182,18 @@ Status CompactionPass::write_output() {
   const bool fits =
       shed_below_ ? context_.has_room(kept.size(), Purpose::metadata) : context_.has_room(rewriter_->size());
   if (!fits) return context_.no_room("compaction", rewriter_->size());
-  const auto file = output_file(port::OpenMode::existing);
-  if (!file) return file.error();
+  const auto file = TAKE(output_file(port::OpenMode::existing));
   const Bytes bytes = kept;
-  return context_.disk.write(*file, rewriter_->size() - bytes.size(), {&bytes, 1});
+  return context_.disk.write(file, rewriter_->size() - bytes.size(), {&bytes, 1});
 }
 
 Status CompactionPass::end_output(const Group& group) {
-  const auto file = output_file(port::OpenMode::existing);
-  if (!file) return file.error();
+  const auto file = TAKE(output_file(port::OpenMode::existing));
   output_->info.size = rewriter_->size();
   output_->info.max_timestamp = rewriter_->index().max_timestamp();
   std::vector<std::uint32_t> versions;
   for (const disklog::SegmentInfo& input : group) versions.push_back(input.version);
-  log_.replace_segments({output_->info, rewriter_->index(), std::move(versions), group.front().base}, *file);
+  log_.replace_segments({output_->info, rewriter_->index(), std::move(versions), group.front().base}, file);
   context_.files.close(output_->file);
   output_.reset();
   return Ok{};
@@ -216,9 +214,8 @@ bool CompactionPass::loads(port::FileId file, std::uint64_t end, std::uint64_t b
 Result<bool> CompactionPass::scan(const Segment& segment, std::uint64_t& budget, const Visit& visit) {
   const disklog::SegmentInfo& info = segment.info;
   if (cursor_.file != segment.key) cursor_ = {segment.key, 0, info.base};
-  const auto file = log_.file(segment);
-  if (!file) return file.error();
-  if (loads(*file, info.size, budget)) {
+  const auto file = TAKE(log_.file(segment));
+  if (loads(file, info.size, budget)) {
     budget = 0;
     return false;
   }
@@ -228,9 +225,9 @@ Result<bool> CompactionPass::scan(const Segment& segment, std::uint64_t& budget,
   Status read = Ok{};
   const disklog::WalkPlan plan{cursor_.position, info.size, cursor_.next, info.jumps()};
   const auto walked =
-      disklog::walk(context_.disk, *file, plan, [&](const record::BatchHeader& header, std::uint64_t at) {
+      disklog::walk(context_.disk, file, plan, [&](const record::BatchHeader& header, std::uint64_t at) {
         batch_.resize(header.total_bytes());
-        const auto got = context_.disk.read(*file, at, batch_);
+        const auto got = context_.disk.read(file, at, batch_);
         if (!got)
           read = log_.unreadable(got.error());
         else if (*got != batch_.size() || disklog::reaches_beyond(header, info.end))

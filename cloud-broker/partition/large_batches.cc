@@ -33,9 +33,8 @@ Status StoreState::write_slice() {
   // empty sync then only lets the loop take a turn.
   std::vector<port::FileId> files;
   if (waiters_.empty()) {
-    auto file = log.file(*log.segment_at(log.pending()[chunk].segment));
-    if (!file) return std::move(file).error();
-    files.push_back(*file);
+    auto file = TAKE(log.file(*log.segment_at(log.pending()[chunk].segment)));
+    files.push_back(file);
   }
   slicing_ = true;
   disk_.sync(std::move(files), {}, port::Urgency::round, [this, alive = alive_](Status status) {

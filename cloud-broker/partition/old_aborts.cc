@@ -74,8 +74,7 @@ Result<std::vector<AbortedRange>> PartitionLog::aborted(Offset from, Offset to) 
 
 // Those with records in [from, to) and a marker below `until`.
 Result<std::vector<AbortedRange>> PartitionLog::search_aborted(Offset from, Offset to, Offset until) {
-  const auto spot = find_batch(from);
-  if (!spot) return spot.error();
+  const auto spot = TAKE(find_batch(from));
   AbortSearch search(to, *this, long_transactions_);
   const auto see = [&](const record::BatchHeader& header, std::uint64_t, Bytes control) {
     if (header.base_offset >= until || search.is_over(header.base_offset)) return false;
@@ -84,14 +83,13 @@ Result<std::vector<AbortedRange>> PartitionLog::search_aborted(Offset from, Offs
       search.see_marker(header.base_offset, *marker);
     return true;
   };
-  for (std::size_t number = *spot ? (*spot)->segment : segments_.size(); number < segments_.size(); ++number) {
+  for (std::size_t number = spot ? spot->segment : segments_.size(); number < segments_.size(); ++number) {
     const Segment& segment = segments_[number];
-    const Spot first = number == (*spot)->segment ? **spot : Spot{number, 0, segment.info.base};
+    const Spot first = number == spot->segment ? *spot : Spot{number, 0, segment.info.base};
     if (first.offset >= until || search.is_over(first.offset)) break;
-    const auto opened = file(segment);
-    if (!opened) return opened.error();
+    const auto opened = TAKE(file(segment));
     const disklog::WalkPlan plan{first.position, disk_bytes(segment), first.offset, segment.info.jumps()};
-    const auto walked = disklog::walk(context_.disk, *opened, plan, disklog::ControlVisitor(see));
+    const auto walked = disklog::walk(context_.disk, opened, plan, disklog::ControlVisitor(see));
     if (!walked) return unreadable(walked.error());
     if (walked->stop == disklog::WalkStop::enough) break;
     if (walked->stop == disklog::WalkStop::bad)

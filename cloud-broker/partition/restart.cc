@@ -12,9 +12,8 @@ Result<disklog::Restarted> PartitionLog::plan_restart(Offset base, Offset log_st
   ASSERT(quiet() && !truncating());
   TRY(context_.disk.make_directory(path()));
   // Of what is damaged beyond its manifest not even the versions are known.
-  auto names = context_.disk.list(path());
-  if (!names) return std::move(names).error();
-  for (const std::string& name : *names) next_version_ = std::max(next_version_, disklog::version_in(name) + 1);
+  auto names = TAKE(context_.disk.list(path()));
+  for (const std::string& name : names) next_version_ = std::max(next_version_, disklog::version_in(name) + 1);
   disklog::SegmentInfo made;
   made.base = made.end = base;
   made.version = next_version_++;
@@ -67,18 +66,16 @@ Status PartitionLog::restart(const disklog::Restarted& change) {
   save_manifest();
   save_segments();
   // At once: snapshots of these names may soon be made again.
-  auto names = context_.disk.list(path());
-  if (!names) return std::move(names).error();
+  auto names = TAKE(context_.disk.list(path()));
   const std::string kept = disklog::segment_name(change.base, change.version);
-  for (const std::string& name : *names)
+  for (const std::string& name : names)
     if (name != kept && !name.starts_with("manifest")) TRY(context_.disk.remove(path() + "/" + name));
   return Ok{};
 }
 
 Result<Offset> PartitionLog::take_producers(Bytes producers, bool all) {
-  auto page = Producers::restore(producers);
-  if (!page) return std::move(page).error();
-  producers_.take_over(*page, end_);
+  auto page = TAKE(Producers::restore(producers));
+  producers_.take_over(page, end_);
   if (bare_ || !all) return end_;
   if (newest_snapshot() == end_) {  // it lacks them
     snapshots_.pop_back();

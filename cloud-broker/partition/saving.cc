@@ -143,9 +143,8 @@ Status PartitionLog::write_snapshot() {
   if (newest_snapshot() == end_) return Ok{};
   const Buffer bytes =
       disklog::seal(disklog::SealedKind::producers, static_cast<std::uint64_t>(end_.value()), producers_.snapshot());
-  auto written = disklog::write_file(context_.disk, snapshot_path(end_), bytes);
-  if (!written) return std::move(written).error();
-  context_.disk.close(*written);
+  auto written = TAKE(disklog::write_file(context_.disk, snapshot_path(end_), bytes));
+  context_.disk.close(written);
   snapshots_.push_back(end_);
   bytes_since_snapshot_ = 0;
   save_manifest();

@@ -59,10 +59,9 @@ Status write_start_record(port::Disk& disk, const StartRecord& record) {
   if (const auto& restore = record.last_restore)
     text += fmt::format("\n{} {}", restore->at.value(), restore->epoch.value());
   text += record.rewind ? rewind_text(*record.rewind) + '\n' : "\n";
-  auto file = disklog::write_file(disk, new_started_file, as_bytes(text));
-  if (!file) return std::move(file).error();
-  auto synced = disk.sync_now(*file);
-  disk.close(*file);
+  auto file = TAKE(disklog::write_file(disk, new_started_file, as_bytes(text)));
+  auto synced = disk.sync_now(file);
+  disk.close(file);
   TRY(std::move(synced));
   TRY(disk.rename(new_started_file, started_file));
   return disk.sync_directory("");

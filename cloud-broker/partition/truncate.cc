@@ -29,13 +29,12 @@ Result<disklog::Truncated> PartitionLog::plan_truncation(LogPosition to) {
     out.closed_bytes = segment.info.size;
     out.closed_max_timestamp = segment.info.max_timestamp;
     if (segment.info.end <= out.to) continue;
-    auto opened = file(segment);
-    if (!opened) return std::move(opened).error();
+    auto opened = TAKE(file(segment));
     out.closed_bytes = 0;
     out.closed_max_timestamp = -1;
     const disklog::WalkPlan plan{0, segment.info.size, segment.info.base, segment.info.jumps(), segment.info.size};
     auto walked =
-        disklog::walk(context_.disk, *opened, plan, [&](const record::BatchHeader& header, std::uint64_t position) {
+        disklog::walk(context_.disk, opened, plan, [&](const record::BatchHeader& header, std::uint64_t position) {
           if (header.next_offset() > out.to) {
             if (header.base_offset < out.to) out.to = header.base_offset;
             return false;
@@ -120,9 +119,8 @@ Status PartitionLog::truncate(const disklog::Truncated& cut) {
   for (const std::string& name : gone) TRY(context_.disk.remove(name));
   if (segments_.size() > 1) {  // what was cut off need not take up space
     const Segment& closed = segments_[segments_.size() - 2];
-    auto opened = file(closed);
-    if (!opened) return std::move(opened).error();
-    TRY(context_.disk.truncate(*opened, closed.info.size));
+    auto opened = TAKE(file(closed));
+    TRY(context_.disk.truncate(opened, closed.info.size));
   }
   active().index = std::make_unique<disklog::SegmentIndex>(cut.to);
   end_ = flushed_ = cut.to;
@@ -138,10 +136,9 @@ Status PartitionLog::rebuild_producers() {
   const Offset from = std::max(newest_snapshot(), segments_.front().info.base);
   for (Segment& segment : segments_) {
     if (segment.info.end <= from || !why_damaged_.empty()) continue;
-    auto opened = file(segment);
-    if (!opened) return std::move(opened).error();
+    auto opened = TAKE(file(segment));
     const disklog::WalkPlan plan{0, segment.info.size, segment.info.base, segment.info.jumps(), segment.info.size};
-    auto walked = disklog::walk(context_.disk, *opened, plan,
+    auto walked = disklog::walk(context_.disk, opened, plan,
                                 [&](const record::BatchHeader& header, std::uint64_t, Bytes control) {
                                   if (header.base_offset < from) return true;
                                   apply_horizons(header.base_offset);

@@ -57,11 +57,10 @@ class ArchiveReader {
   Status read(const VisitFrame& visit) {
     TRY(read_first_line());
     for (bool first = true;; first = false) {
-      const auto frame = next();
-      if (!frame) return frame.error();
-      if (std::holds_alternative<Heading>(*frame) != first) return damaged();
-      if (std::holds_alternative<ArchiveEnd>(*frame)) break;
-      TRY(visit(*frame, position_));
+      const auto frame = TAKE(next());
+      if (std::holds_alternative<Heading>(frame) != first) return damaged();
+      if (std::holds_alternative<ArchiveEnd>(frame)) break;
+      TRY(visit(frame, position_));
     }
     if (read_bytes(in_, 1).empty()) return Ok{};
     return Error{Code::corrupt, fmt::format("{}: something was appended to this backup, at byte {}", path_, position_)};

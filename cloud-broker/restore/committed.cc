@@ -13,9 +13,8 @@ Result<std::set<ProducerId>> committing_producers(const Outline& file) {
     for (Bytes rest = batches; const auto batch = record::next_batch(rest);) {
       const record::BatchHeader header = *record::parse_header(*batch);  // The outline has checked it.
       if (header.control() || header.count == 0) continue;
-      auto records = record::open_records(*batch, header, scratch, record::Limits{}.plain_bytes_max);
-      if (!records) return records.error();
-      for (record::RecordView each; records->next(each);) {
+      auto records = TAKE(record::open_records(*batch, header, scratch, record::Limits{}.plain_bytes_max));
+      for (record::RecordView each; records.next(each);) {
         auto decoded = broker::transaction::decode(each.key.value_or(Bytes{}), each.value);
         if (!decoded) return Error{Code::unsupported, "newer brokers wrote this backup; restore it with their version"};
         states[decoded->id] = std::move(decoded->state);

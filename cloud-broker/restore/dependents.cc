@@ -13,10 +13,9 @@ Status Dependents::add(Bytes batches) {
       if (const auto marker = record::parse_marker(*batch)) end(*marker);
       continue;
     }
-    auto reader = record::open_records(*batch, header, scratch, INT32_MAX);
-    if (!reader) return reader.error();
+    auto reader = TAKE(record::open_records(*batch, header, scratch, INT32_MAX));
     Open& open = open_[header.producer_id];
-    for (record::RecordView each; reader->next(each);) {
+    for (record::RecordView each; reader.next(each);) {
       if (!each.key) continue;
       const Buffer& key = *open.keys.emplace(each.key->begin(), each.key->end()).first;
       open.depends = open.depends || aborted_keys_.contains(key);

@@ -10,9 +10,8 @@ constexpr std::size_t metadata_batch_bytes_max = 64 << 20;
 
 Status add_metadata_batch(broker::tier::Snapshot& metadata, Bytes batch, const record::BatchHeader& header) {
   record::Scratch scratch;
-  auto reader = record::open_records(batch, header, scratch, metadata_batch_bytes_max);
-  if (!reader) return reader.error();
-  for (record::RecordView each; reader->next(each);)
+  auto reader = TAKE(record::open_records(batch, header, scratch, metadata_batch_bytes_max));
+  for (record::RecordView each; reader.next(each);)
     if (each.key) TRY(metadata.add(*each.key, each.value));
   return Ok{};
 }

@@ -23,9 +23,8 @@ Status TornTransactions::add(Bytes batches) {
   while (const auto batch = record::next_batch(batches)) {
     const record::BatchHeader header = *record::parse_header(*batch);
     if (header.control() || header.count == 0) continue;
-    auto reader = record::open_records(*batch, header, scratch, INT32_MAX);
-    if (!reader) return reader.error();
-    for (record::RecordView each; reader->next(each);) {
+    auto reader = TAKE(record::open_records(*batch, header, scratch, INT32_MAX));
+    for (record::RecordView each; reader.next(each);) {
       const auto record = transaction::decode(each.key.value_or(Bytes{}), each.value);
       if (!record) return Error{Code::unsupported, "newer brokers wrote this log; restore it with their version"};
       add(*record, {header.leader_epoch, header.base_offset + each.offset_delta});

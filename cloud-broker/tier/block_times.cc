@@ -58,10 +58,9 @@ Buffer encode_block_times(const std::string& key, const BlockTimes& times) {
 }
 
 Result<BlockTimes> decode_block_times(const std::string& key, Bytes stored) {
-  const auto message = unseal_message<StoredTimes>(disklog::SealedKind::tier_footer, stored, key);
-  if (!message) return message.error();
+  const auto message = TAKE(unseal_message<StoredTimes>(disklog::SealedKind::tier_footer, stored, key));
   BlockTimes times;
-  for (const StoredSpans& block : message->blocks) {
+  for (const StoredSpans& block : message.blocks) {
     site_index::TimeSpans& spans = times.emplace_back();
     for (const auto& [first, last] : block.spans) spans.add({first, last});
   }

@@ -22,9 +22,8 @@ Buffer encode_producers(Bytes snapshot, Offset end) {
 }
 
 Result<Buffer> decode_producers(Bytes stored, const std::string& key) {
-  auto sealed = disklog::unseal(disklog::SealedKind::producers, stored, key);
-  if (!sealed) return std::move(sealed).error();
-  return std::move(sealed->payload);
+  auto sealed = TAKE(disklog::unseal(disklog::SealedKind::producers, stored, key));
+  return std::move(sealed.payload);
 }
 
 Manifest stand_in(const Tier& lost, Offset end) {

@@ -40,10 +40,9 @@ Bytes part_of(Bytes stored, ByteRange range) {
 Status read_times(Bytes stored, Footer& footer) {
   const std::size_t start = seal_message(disklog::SealedKind::tier_footer, footer).size();
   if (stored.size() <= start + footer_size_bytes) return Ok{};
-  auto times = decode_block_times(footer.key, stored.subspan(start));
-  if (!times) return times.error();
-  if (times->size() != footer.blocks.size()) return Error{Code::corrupt, footer.key + ": malformed"};
-  footer.times = std::move(*times);
+  auto times = TAKE(decode_block_times(footer.key, stored.subspan(start)));
+  if (times.size() != footer.blocks.size()) return Error{Code::corrupt, footer.key + ": malformed"};
+  footer.times = std::move(times);
   return Ok{};
 }
 
@@ -70,12 +69,11 @@ ObjectBuilder::ObjectBuilder(std::string key, Offset base, std::size_t expected_
 
 Status ObjectBuilder::add(const Run& run) {
   ASSERT(run.base == entry_.end && run.end > run.base);  // T2
-  const auto largest = check_run(run);
-  if (!largest) return largest.error();
+  const auto largest = TAKE(check_run(run));
   Buffer packed;
   record::Compressor().compress(record::Codec::zstd, run.batches, packed, block_compression_level);
   footer_.blocks.push_back({run.base, run.end, stored_.size(), static_cast<std::uint32_t>(packed.size()),
-                            static_cast<std::uint32_t>(run.batches.size()), record::crc32c(packed), *largest,
+                            static_cast<std::uint32_t>(run.batches.size()), record::crc32c(packed), largest,
                             run.append_ms});
   footer_.times.push_back(times_in(run.batches));
   append(stored_, packed);
@@ -83,7 +81,7 @@ Status ObjectBuilder::add(const Run& run) {
   entry_.end = run.end;
   entry_.bytes += run.batches.size();
   entry_.stored_bytes = stored_.size();
-  entry_.max_timestamp = std::max(entry_.max_timestamp, *largest);
+  entry_.max_timestamp = std::max(entry_.max_timestamp, largest);
   if (entry_.first_append_ms < 0) entry_.first_append_ms = run.append_ms;
   entry_.last_append_ms = std::max(entry_.last_append_ms, run.append_ms);
   return Ok{};
@@ -138,11 +136,10 @@ Result<Buffer> decode_block(const std::string& key, const Block& block, Bytes st
 }
 
 Result<ObjectReader> ObjectReader::open(Entry object, Buffer stored) {
-  auto footer = decode_footer(object, part_of(stored, footer_range(object)));
-  if (!footer) return std::move(footer).error();
+  auto footer = TAKE(decode_footer(object, part_of(stored, footer_range(object))));
   ObjectReader reader;
   reader.entry_ = std::move(object);
-  reader.footer_ = std::move(*footer);
+  reader.footer_ = std::move(footer);
   reader.stored_ = std::move(stored);
   return reader;
 }
@@ -152,9 +149,8 @@ Result<Run> ObjectReader::run(std::size_t block, Offset from) const {
   Run run{std::max({listed.base, entry_.base, from}), std::min(listed.end, entry_.end), {}, {}, listed.append_ms};
   run.end = std::max(run.end, run.base);
   if (run.base == run.end) return run;
-  const auto batches = decode_block(entry_.key, listed, part_of(stored_, listed.range()));
-  if (!batches) return batches.error();
-  append(run.batches, batches_between(*batches, run.base, run.end));
+  const auto batches = TAKE(decode_block(entry_.key, listed, part_of(stored_, listed.range())));
+  append(run.batches, batches_between(batches, run.base, run.end));
   run.aborted = footer_.aborted_between(run.base, run.end);
   return run;
 }

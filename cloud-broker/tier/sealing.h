@@ -21,10 +21,9 @@ Buffer seal_message(disklog::SealedKind kind, const Message& message) {
 
 template <class Message>
 Result<Message> unseal_message(disklog::SealedKind kind, Bytes stored, const std::string& key) {
-  auto sealed = disklog::unseal(kind, stored, key);
-  if (!sealed) return std::move(sealed).error();
+  auto sealed = TAKE(disklog::unseal(kind, stored, key));
   Message message;
-  wire::Decoder decoder(sealed->payload, log_structures_version, false);
+  wire::Decoder decoder(sealed.payload, log_structures_version, false);
   Message::describe(decoder, message);
   if (!decoder.ok() || decoder.left() > 0) return Error{Code::corrupt, key + ": malformed"};
   if (message.key != key) return Error{Code::corrupt, key + ": it is a copy of " + message.key};

@@ -104,3 +104,12 @@ using Status = Result<Ok>;
   do {                                                                                               \
     if (auto&& tried_ = (expression); !tried_) return static_cast<decltype(tried_)>(tried_).error(); \
   } while (false)
+
+// Gives a result's value, or hands its error to the caller: const auto rows = TAKE(read_rows(path));
+// Use it as a whole initializer or statement: GCC may skip destructors when it returns from within a larger expression.
+#define TAKE(...)                                                      \
+  __extension__({                                                      \
+    auto&& taken_ = (__VA_ARGS__);                                     \
+    if (!taken_) return static_cast<decltype(taken_)>(taken_).error(); \
+    *static_cast<decltype(taken_)>(taken_);                            \
+  })

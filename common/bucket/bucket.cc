@@ -26,10 +26,9 @@ Answer<std::vector<Info>> list_all(Bucket& bucket, std::string_view prefix, cons
   std::string next;
   // Pages may be empty, so they are counted too.
   for (std::size_t pages = 0; pages <= count_max && all.size() <= count_max; ++pages) {
-    auto page = bucket.list(prefix, next, limits);
-    if (!page) return page.error();
-    std::move(page->objects.begin(), page->objects.end(), std::back_inserter(all));
-    next = std::move(page->next);
+    auto page = TAKE(bucket.list(prefix, next, limits));
+    std::move(page.objects.begin(), page.objects.end(), std::back_inserter(all));
+    next = std::move(page.next);
     if (!next.empty() || all.size() > count_max) continue;
     std::sort(all.begin(), all.end(), [](const Info& a, const Info& b) { return a.key < b.key; });
     return all;

@@ -96,9 +96,8 @@ Result<ExpiringCredentials> parse_process_output(std::string_view output) {
 }
 
 Result<Credentials> read_credentials(const std::string& path) {
-  const auto text = io::read_file(path);
-  if (!text) return text.error();
-  auto parsed = parse_credentials(*text);
+  const auto text = TAKE(io::read_file(path));
+  auto parsed = parse_credentials(text);
   if (!parsed) return Error{Code::invalid, fmt::format("{}: {}", path, parsed.error().what)};
   return parsed;
 }

@@ -171,15 +171,14 @@ class Folder final : public Bucket {
 
   Answer<Object> get(std::string_view key, std::optional<Range> range, const Limits& limits) override {
     Object object;
-    const auto file = open_object(key, limits, object.info);
-    if (!file) return file.error();
+    const auto file = TAKE(open_object(key, limits, object.info));
     const std::uint64_t offset = range ? std::min(range->offset, object.info.size) : 0;
     const std::uint64_t length = std::min(object.info.size - offset, range ? range->length : object.info.size);
     if (length > read_bytes_max) return Failure{Kind::refused, fmt::format("read {}: more than 1 GiB", path_of(key))};
     object.bytes.resize(length);
     for (std::uint64_t done = 0; done < length;) {
       const ssize_t size =
-          ::pread(file->get(), object.bytes.data() + done, length - done, static_cast<off_t>(offset + done));
+          ::pread(file.get(), object.bytes.data() + done, length - done, static_cast<off_t>(offset + done));
       if (size == 0) errno = EIO;
       if (size <= 0) return file_failure("read", path_of(key));
       done += static_cast<std::uint64_t>(size);
@@ -208,9 +207,8 @@ class Folder final : public Bucket {
     const AsOwner owner(root_);
     std::string path = path_of(key);
     struct stat file{};
-    const auto lock = lock_file(path, limits, file);
-    if (!lock) return lock.error();
-    if (!*lock) return admit(limits);
+    const auto lock = TAKE(lock_file(path, limits, file));
+    if (!lock) return admit(limits);
     if (::unlink(path.c_str()) != 0) return file_failure("remove", path);
     do path = parent_of(path);
     while (path.size() > root_.size() && ::rmdir(path.c_str()) == 0);
@@ -223,9 +221,8 @@ class Folder final : public Bucket {
     TRY(admit(limits));
     const AsOwner owner(root_);
     const std::string drafts = fmt::format("{}{}/", root_, drafts_name), stem = draft_stem(prefix);
-    const auto names = sorted_names(drafts);
-    if (!names) return names.error();
-    for (const std::string& name : *names) {
+    const auto names = TAKE(sorted_names(drafts));
+    for (const std::string& name : names) {
       if (!name.starts_with(stem)) continue;
       if (::unlink((drafts + name).c_str()) != 0 && errno != ENOENT) return file_failure("remove", drafts + name);
       TRY(sync_folder(drafts));
@@ -296,11 +293,10 @@ class Folder final : public Bucket {
         if (condition.absent) return Failure{Kind::condition_failed, path + " exists already"};
       }
       struct stat old{};
-      const auto lock = lock_file(path, limits, old);
-      if (!lock) return lock.error();
-      if (!condition.etag.empty() && (!*lock || info_of("", old).etag != condition.etag))
+      const auto lock = TAKE(lock_file(path, limits, old));
+      if (!condition.etag.empty() && (!lock || info_of("", old).etag != condition.etag))
         return Failure{Kind::condition_failed, path + " has changed"};
-      if (!*lock) continue;
+      if (!lock) continue;
       if (::rename(draft.c_str(), path.c_str()) == 0) return Ok{};
       return Failure{Kind::unknown_outcome, file_failure("replace", path).cause};
     }
@@ -309,9 +305,8 @@ class Folder final : public Bucket {
 
   // NOLINTNEXTLINE(misc-no-recursion): a key has at most 450 parts.
   Answer<Ok> walk(const std::string& folder, std::string_view prefix, std::string_view after, Page& page) const {
-    const auto names = sorted_names(path_of(folder));
-    if (!names) return names.error();
-    for (const std::string& name : *names) {
+    const auto names = TAKE(sorted_names(path_of(folder)));
+    for (const std::string& name : names) {
       const std::string key = folder + name;
       if (!page.next.empty()) break;
       if (!key.starts_with(prefix) || (key <= after && !(key.ends_with('/') && after.starts_with(key)))) continue;

@@ -26,17 +26,14 @@ Answer<Abilities> try_object(Bucket& bucket, const std::string& key, const std::
   if (part.failed_with(Kind::missing)) return misbehaves(bucket, "does not find an object that it has just stored");
   if (!part) return part.error();
   if (part->bytes != "gel") return misbehaves(bucket, "returns other bytes than it was given");
-  const auto listed = bucket.list(key, "", limits);
-  if (!listed) return listed.error();
-  if (listed->objects.size() != 1) return misbehaves(bucket, "does not list an object that it has just stored");
+  const auto listed = TAKE(bucket.list(key, "", limits));
+  if (listed.objects.size() != 1) return misbehaves(bucket, "does not list an object that it has just stored");
   const auto matching = bucket.put(key, "changed", Condition::if_match(etag), limits);
   if (!matching && !matching.failed_with(Kind::refused) && !matching.failed_with(Kind::condition_failed))
     return matching.error();
-  const auto stale = is_turned_down(bucket, key, Condition::if_match(etag), limits);
-  if (!stale) return stale.error();
-  const auto second = is_turned_down(bucket, key, Condition::if_absent(), limits);
-  if (!second) return second.error();
-  return Abilities{*second, matching && *stale};
+  const auto stale = TAKE(is_turned_down(bucket, key, Condition::if_match(etag), limits));
+  const auto second = TAKE(is_turned_down(bucket, key, Condition::if_absent(), limits));
+  return Abilities{second, matching && stale};
 }
 
 }  // namespace
@@ -54,12 +51,11 @@ Answer<Abilities> probe(Bucket& bucket, const Limits& limits) {
 }
 
 Answer<Ok> require_conditional_writes(Bucket& bucket, const Limits& limits) {
-  const auto abilities = probe(bucket, limits);
-  if (!abilities) return abilities.error();
-  if (abilities->honours_if_absent && abilities->honours_if_match) return Ok{};
+  const auto abilities = TAKE(probe(bucket, limits));
+  if (abilities.honours_if_absent && abilities.honours_if_match) return Ok{};
   return Failure{Kind::refused,
                  fmt::format("{}: the store ignores conditional writes ({}), so two writers could overwrite each other",
-                             bucket.url(), abilities->honours_if_absent ? "If-Match" : "If-None-Match"),
+                             bucket.url(), abilities.honours_if_absent ? "If-Match" : "If-None-Match"),
                  "use a folder, or a store that honours them, such as Amazon S3, SeaweedFS or MinIO"};
 }
 

@@ -58,15 +58,14 @@ Answer<Object> S3::get(std::string_view key, std::optional<Range> range, const L
     range = Range{std::min(range->offset, far), std::min(range->length, far)};
     headers.emplace_back("range", fmt::format("bytes={}-{}", range->offset, range->offset + range->length - 1));
   }
-  auto reply = call({"GET", target_of(key), std::move(headers)}, key, {}, limits);
-  if (!reply) return reply.error();
-  if (reply->status == 416) return beyond_the_end(key, range ? range->offset : 0, limits);
-  Object object{std::move(reply->body), info_in(*reply, key)};
+  auto reply = TAKE(call({"GET", target_of(key), std::move(headers)}, key, {}, limits));
+  if (reply.status == 416) return beyond_the_end(key, range ? range->offset : 0, limits);
+  Object object{std::move(reply.body), info_in(reply, key)};
   object.info.size = object.bytes.size();
   if (!range) return object;
-  const std::string sent = reply->header("content-range");
+  const std::string sent = reply.header("content-range");
   if (sent.empty()) {  // The store ignored the range.
-    if (reply->status != 200) return not_s3("GET", key, "does not say which bytes it holds");
+    if (reply.status != 200) return not_s3("GET", key, "does not say which bytes it holds");
     object.bytes = object.bytes.substr(std::min(range->offset, object.info.size), range->length);
     return object;
   }
@@ -93,9 +92,8 @@ Answer<Info> S3::head(std::string_view key, const Limits& limits) {
 Answer<Page> S3::list(std::string_view prefix, std::string_view after, const Limits& limits) {
   std::string from = after.empty() ? "" : "&start-after=" + percent_encode(address_.prefix + std::string(after), false);
   for (int pages = 0; pages < empty_pages_max; ++pages) {
-    const auto reply = call({"GET", listing_target("list-type=2", prefix) + from, {}}, prefix, {}, limits);
-    if (!reply) return reply.error();
-    std::optional<Listing> listing = parse_listing(reply->body, address_.prefix);
+    const auto reply = TAKE(call({"GET", listing_target("list-type=2", prefix) + from, {}}, prefix, {}, limits));
+    std::optional<Listing> listing = parse_listing(reply.body, address_.prefix);
     if (!listing) return not_s3("GET", prefix, "is no listing");
     // Callers remove what they find, so a key from outside the prefix must never reach them.
     std::erase_if(listing->page.objects, [&](const Info& info) { return !info.key.starts_with(prefix); });
@@ -131,18 +129,16 @@ std::string S3::listing_target(std::string_view query, std::string_view prefix) 
 }
 
 Answer<Object> S3::beyond_the_end(std::string_view key, std::uint64_t offset, const Limits& limits) {
-  auto info = head(key, limits);
-  if (!info) return info.error();
-  if (info->size > offset) return Failure{Kind::transient, fmt::format("GET {}/{}: the object changed", url(), key)};
-  return Object{"", std::move(*info)};
+  auto info = TAKE(head(key, limits));
+  if (info.size > offset) return Failure{Kind::transient, fmt::format("GET {}/{}: the object changed", url(), key)};
+  return Object{"", std::move(info)};
 }
 
 Answer<Reply> S3::call(Request request, std::string_view key, std::string_view body, const Limits& limits) {
-  const auto keys = keys_.keys(limits);
-  if (!keys) return keys.error();
+  const auto keys = TAKE(keys_.keys(limits));
   request.headers.emplace_back("host", address_.origin.substr(address_.origin.find("//") + 2));
   const bool signs_body = body.empty() || request.method == "POST";
-  sign(request, signs_body ? sha256_hex(body) : "UNSIGNED-PAYLOAD", *keys, settings_.region, io::wall_now());
+  sign(request, signs_body ? sha256_hex(body) : "UNSIGNED-PAYLOAD", keys, settings_.region, io::wall_now());
   Reply reply = transport_.exchange(request, body, limits);
   // Some stores name a version of each upload although they keep none, so only a delete marker is proof.
   if (reply.header("x-amz-delete-marker") == "true") has_versioning_ = true;

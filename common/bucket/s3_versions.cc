@@ -22,9 +22,8 @@ bool is_refusal(const Failure& failure) { return failure.kind == Kind::refused |
 }  // namespace
 
 Answer<VersionPage> S3::list_versions(std::string_view prefix, const std::string& next_query, const Limits& limits) {
-  const auto reply = call({"GET", listing_target("versions=", prefix) + next_query, {}}, prefix, {}, limits);
-  if (!reply) return reply.error();
-  std::optional<VersionPage> page = parse_versions(reply->body);
+  const auto reply = TAKE(call({"GET", listing_target("versions=", prefix) + next_query, {}}, prefix, {}, limits));
+  std::optional<VersionPage> page = parse_versions(reply.body);
   if (!page || (!next_query.empty() && page->next_query == next_query))
     return not_s3("GET", prefix, "is no listing of versions");
   const std::string whole_prefix = address_.prefix + std::string(prefix);

@@ -39,9 +39,8 @@ Status Login::decode(Bytes frame, wire::Version version, Response& response) con
 Buffer Login::first_request() { return encode(wire::SaslHandshakeRequest{mechanism_}, handshake_version); }
 
 Result<Buffer> Login::take(Bytes response) {
-  const auto message = requests_ == 1 ? take_handshake(response) : take_challenge(response);
-  if (!message) return message.error();
-  return message->empty() ? Buffer{} : encode(wire::SaslAuthenticateRequest{as_bytes(*message)}, version_);
+  const auto message = TAKE(requests_ == 1 ? take_handshake(response) : take_challenge(response));
+  return message.empty() ? Buffer{} : encode(wire::SaslAuthenticateRequest{as_bytes(message)}, version_);
 }
 
 Result<std::string> Login::take_handshake(Bytes frame) const {

@@ -33,14 +33,13 @@ Status read_kafka(const Table& table, KafkaProperties& to) {
 }
 
 Status read_kafka_file(const std::string& path, KafkaProperties& to) {
-  const auto document = Document::from_file(path);
-  if (!document) return document.error();
-  const Table root = document->root();
+  const auto document = TAKE(Document::from_file(path));
+  const Table root = document.root();
   if (!root.has("kafka")) return Error{Code::invalid, fmt::format("{}: expected a [kafka] table", path)};
   for (const std::string& key : root.keys())
     if (key != "kafka") root.ignore(key);
   TRY(read_kafka(root.table("kafka"), to));
-  return document->finish();
+  return document.finish();
 }
 
 }  // namespace edgelog::config

@@ -48,9 +48,8 @@ Result<TableFile> TableFile::open(Source source, const Form& form, text::Encodin
 }
 
 Result<TableFile> TableFile::open_with(Source source, const Finder& finder, text::Encoding* encoding) {
-  auto reader = source.data ? LineReader::over(source.data, encoding) : LineReader::open(source.name, encoding);
-  if (!reader) return std::move(reader).error();
-  TableFile file(std::move(source), std::move(*reader));
+  auto reader = TAKE(source.data ? LineReader::over(source.data, encoding) : LineReader::open(source.name, encoding));
+  TableFile file(std::move(source), std::move(reader));
   TRY(file.find_table(finder));
   return file;
 }
@@ -64,9 +63,8 @@ std::string TableFile::place() const { return fmt::format("{}:{}", source_.name,
 Status TableFile::find_table(const Finder& finder) {
   std::vector<std::string> lines;
   for (std::size_t bytes = 0; lines.size() < sample_lines && bytes < sample_bytes; bytes += row_->line.text.size()) {
-    const auto got = reader_.next(row_->line);
-    if (!got) return got.error();
-    if (!*got) break;
+    const auto got = TAKE(reader_.next(row_->line));
+    if (!got) break;
     compose_accents(row_->line, row_->sampled.text);
     const text::Line& line = row_->line;
     sample_.push_back({std::string(line.text), line.fault, line.number, line.column});
@@ -121,9 +119,8 @@ Result<bool> TableFile::next_row(std::string_view& row) {
   whole = row;
   while (open) {
     std::string_view line;
-    const auto more = next_line(line);
-    if (!more) return more.error();
-    if (!*more || whole.size() > line_bytes_max) return Error{Code::corrupt, place() + ": a quote that is not closed"};
+    const auto more = TAKE(next_line(line));
+    if (!more || whole.size() > line_bytes_max) return Error{Code::corrupt, place() + ": a quote that is not closed"};
     whole.resize(text::trim_end(whole).size());
     whole.append(1, '\n').append(line);
     open = quote_is_open(line, dialect_, open);

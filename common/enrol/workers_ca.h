@@ -14,9 +14,8 @@ inline constexpr const char* workers_ca_file = "/etc/edgelog/sites-ca.pem";
 inline Status refresh_workers_ca(const std::filesystem::path& folder) {
   const std::string copy = (folder / "../../..").lexically_normal().string() + (workers_ca_file + 1);
   if (folder.filename() != "edgelog-enrol" || !io::file_exists(copy)) return Ok{};
-  const auto pem = io::read_file(folder / "ca.pem");
-  TRY(pem);
-  const auto certificate = Certificate::from_pem(*pem);
+  const auto pem = TAKE(io::read_file(folder / "ca.pem"));
+  const auto certificate = Certificate::from_pem(pem);
   if (!certificate) return Error{Code::corrupt, folder.string() + "/ca.pem: expected a certificate"};
   return io::replace_file(copy, certificate->pem(), 0644);
 }

@@ -150,10 +150,9 @@ class BundleReader {
 
 Result<BundleSettings> read_bundle(const Bundle& bundle, const std::string& folder) {
   const std::string path = fmt::format("{}/{}", folder, bundle_file);
-  const auto document = config::Document::from_text(bundle.settings, path);
-  TRY(document);
-  BundleSettings settings = BundleReader(bundle, path).read(document->root());
-  TRY(document->finish());
+  const auto document = TAKE(config::Document::from_text(bundle.settings, path));
+  BundleSettings settings = BundleReader(bundle, path).read(document.root());
+  TRY(document.finish());
   return settings;
 }
 

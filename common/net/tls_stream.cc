@@ -167,9 +167,8 @@ Result<std::unique_ptr<Stream>> open_stream(boost::asio::ip::tcp::socket socket,
                                             TlsSide side, const std::string& host) {
   auto plain = std::make_unique<TcpStream>(std::move(socket));
   if (!tls) return std::unique_ptr<Stream>(std::move(plain));
-  auto session = tls->begin(plain->descriptor(), side, host);
-  if (!session) return session.error();
-  return std::unique_ptr<Stream>(std::make_unique<TlsStream>(std::move(plain), tls, std::move(*session), host));
+  auto session = TAKE(tls->begin(plain->descriptor(), side, host));
+  return std::unique_ptr<Stream>(std::make_unique<TlsStream>(std::move(plain), tls, std::move(session), host));
 }
 
 }  // namespace edgelog::io

@@ -110,20 +110,19 @@ Result<std::unique_ptr<KafkaReader>> KafkaReader::open(const KafkaSettings& sett
   std::unique_ptr<KafkaReader> reader(new KafkaReader(settings));
   // Ten seconds until the partitions of a killed worker go to another one. A batch that takes long in the database must
   // not cost the membership: heartbeats go on meanwhile.
-  auto client = make_client(RD_KAFKA_CONSUMER, settings,
-                            {{"session.timeout.ms", "10000"},
-                             {"max.poll.interval.ms", "900000"},
-                             {"queued.min.messages", std::to_string(queued_min)},
-                             {"queued.max.messages.kbytes", "16384"},
-                             {"topic.metadata.refresh.interval.ms", "10000"}},
-                            {{"group.id", group},
-                             {"enable.auto.commit", "false"},
-                             {"auto.offset.reset", "error"},
-                             {"isolation.level", "read_committed"},
-                             {"enable.partition.eof", "true"}},
-                            {reader.get(), on_error, on_rebalance});
-  if (!client) return std::move(client).error();
-  reader->client_ = std::move(*client);
+  auto client = TAKE(make_client(RD_KAFKA_CONSUMER, settings,
+                                 {{"session.timeout.ms", "10000"},
+                                  {"max.poll.interval.ms", "900000"},
+                                  {"queued.min.messages", std::to_string(queued_min)},
+                                  {"queued.max.messages.kbytes", "16384"},
+                                  {"topic.metadata.refresh.interval.ms", "10000"}},
+                                 {{"group.id", group},
+                                  {"enable.auto.commit", "false"},
+                                  {"auto.offset.reset", "error"},
+                                  {"isolation.level", "read_committed"},
+                                  {"enable.partition.eof", "true"}},
+                                 {reader.get(), on_error, on_rebalance}));
+  reader->client_ = std::move(client);
   rd_kafka_poll_set_consumer(reader->client_.get());
   reader->group_ = group;
   reader->topics_ = topics;
@@ -156,16 +155,15 @@ void KafkaReader::verify_first_assignment() {
 
 Result<std::unique_ptr<KafkaReader>> KafkaReader::open_alone(const KafkaSettings& settings) {
   std::unique_ptr<KafkaReader> reader(new KafkaReader(settings));
-  auto client = make_client(RD_KAFKA_CONSUMER, settings,
-                            {{"group.id", settings.client_id},  // librdkafka wants one; it is never joined
-                             {"queued.min.messages", std::to_string(queued_min)}},
-                            {{"enable.auto.commit", "false"},
-                             {"auto.offset.reset", "error"},
-                             {"enable.partition.eof", "true"},
-                             {"isolation.level", "read_committed"}},
-                            {reader.get(), on_error, nullptr});
-  if (!client) return std::move(client).error();
-  reader->client_ = std::move(*client);
+  auto client = TAKE(make_client(RD_KAFKA_CONSUMER, settings,
+                                 {{"group.id", settings.client_id},  // librdkafka wants one; it is never joined
+                                  {"queued.min.messages", std::to_string(queued_min)}},
+                                 {{"enable.auto.commit", "false"},
+                                  {"auto.offset.reset", "error"},
+                                  {"enable.partition.eof", "true"},
+                                  {"isolation.level", "read_committed"}},
+                                 {reader.get(), on_error, nullptr}));
+  reader->client_ = std::move(client);
   rd_kafka_poll_set_consumer(reader->client_.get());
   return reader;
 }
@@ -347,11 +345,9 @@ Result<Positions> KafkaReader::offsets_at(const std::vector<Place>& places, std:
 }
 
 Result<Ends> KafkaReader::ends(const Place& place) {
-  const auto first = offsets_at({place}, RD_KAFKA_OFFSET_BEGINNING);
-  if (!first) return first.error();
-  const auto end = offsets_at({place}, RD_KAFKA_OFFSET_END);
-  if (!end) return end.error();
-  return Ends{first->at(place), end->at(place)};
+  const auto first = TAKE(offsets_at({place}, RD_KAFKA_OFFSET_BEGINNING));
+  const auto end = TAKE(offsets_at({place}, RD_KAFKA_OFFSET_END));
+  return Ends{first.at(place), end.at(place)};
 }
 
 Result<std::int64_t> KafkaReader::leader_epoch(const Place& place) { return went_back_to(place, -1); }
@@ -359,16 +355,14 @@ Result<std::int64_t> KafkaReader::leader_epoch(const Place& place) { return went
 // Timestamps that no record has carry both questions: docs/internals/formats.md, "Backup".
 Result<std::int64_t> KafkaReader::went_back_to(const Place& place, std::int64_t since_epoch) {
   constexpr std::int64_t first_question = std::int64_t{1} << 62;
-  const auto answers = offsets_at({place}, first_question + since_epoch);
-  if (!answers) return answers.error();
-  return std::max<std::int64_t>(answers->at(place), -1);
+  const auto answers = TAKE(offsets_at({place}, first_question + since_epoch));
+  return std::max<std::int64_t>(answers.at(place), -1);
 }
 
 Result<Positions> KafkaReader::high_watermarks() {
   if (!uncommitted_) {
-    auto client = make_client(RD_KAFKA_CONSUMER, settings_, {}, {{"isolation.level", "read_uncommitted"}}, {});
-    if (!client) return std::move(client).error();
-    uncommitted_ = std::move(*client);
+    auto client = TAKE(make_client(RD_KAFKA_CONSUMER, settings_, {}, {{"isolation.level", "read_uncommitted"}}, {}));
+    uncommitted_ = std::move(client);
   }
   rd_kafka_poll(uncommitted_.get(), 0);
   auto ends = list_offsets(uncommitted_.get(), places_in(next_), RD_KAFKA_OFFSET_END, settings_.request_ms);
@@ -434,9 +428,8 @@ std::int64_t KafkaReader::lag() const {
 }
 
 Result<bool> KafkaReader::at_end() {
-  const auto last = offsets_at(places_in(next_), RD_KAFKA_OFFSET_END);
-  if (!last) return last.error();
-  return std::all_of(next_.begin(), next_.end(), [&](const auto& next) { return next.second >= last->at(next.first); });
+  const auto last = TAKE(offsets_at(places_in(next_), RD_KAFKA_OFFSET_END));
+  return std::all_of(next_.begin(), next_.end(), [&](const auto& next) { return next.second >= last.at(next.first); });
 }
 
 Result<std::vector<Place>> KafkaReader::partitions(const std::string& topic) {

@@ -62,13 +62,12 @@ Result<std::map<std::string, std::string>> read_topic_settings(rd_kafka_t* clien
 
 Result<bool> create_topic(rd_kafka_t* client, const std::string& topic, int partitions, const KafkaProperties& settings,
                           int wait_ms) {
-  const auto replicas = replicas_for_new_topics(client, topic, wait_ms);
-  if (!replicas) return replicas.error();
+  const auto replicas = TAKE(replicas_for_new_topics(client, topic, wait_ms));
   std::array<char, 256> text{};
   const Owned<rd_kafka_NewTopic_t> wanted(
-      rd_kafka_NewTopic_new(topic.c_str(), partitions, *replicas, text.data(), text.size()));
+      rd_kafka_NewTopic_new(topic.c_str(), partitions, replicas, text.data(), text.size()));
   if (!wanted) return Error{Code::invalid, fmt::format("topic {}: {}", topic, text.data())};
-  if (*replicas == safe_replicas) rd_kafka_NewTopic_set_config(wanted.get(), "min.insync.replicas", "2");
+  if (replicas == safe_replicas) rd_kafka_NewTopic_set_config(wanted.get(), "min.insync.replicas", "2");
   for (const auto& [name, value] : settings) rd_kafka_NewTopic_set_config(wanted.get(), name.c_str(), value.c_str());
   const auto event = admin_request(client, "create topic " + topic, wait_ms, [&](auto* options, auto* queue) {
     rd_kafka_NewTopic_t* one = wanted.get();
@@ -91,11 +90,10 @@ Result<std::map<std::string, std::string>> topic_settings(rd_kafka_t* client, co
 // librdkafka 2.0 has only the request that replaces all of a topic's settings.
 Status set_unless_chosen(rd_kafka_t* client, const std::string& topic, const std::string& name,
                          const std::string& value, int wait_ms) {
-  auto settings = read_topic_settings(client, topic, true, wait_ms);
-  if (!settings) return settings.error();
-  if (!settings->emplace(name, value).second) return Ok{};
+  auto settings = TAKE(read_topic_settings(client, topic, true, wait_ms));
+  if (!settings.emplace(name, value).second) return Ok{};
   const Owned<rd_kafka_ConfigResource_t> wanted(rd_kafka_ConfigResource_new(RD_KAFKA_RESOURCE_TOPIC, topic.c_str()));
-  for (const auto& [key, text] : *settings) rd_kafka_ConfigResource_set_config(wanted.get(), key.c_str(), text.c_str());
+  for (const auto& [key, text] : settings) rd_kafka_ConfigResource_set_config(wanted.get(), key.c_str(), text.c_str());
   const std::string what = fmt::format("set {} of topic {}", name, topic);
   const auto event = admin_request(client, what, wait_ms, [&](auto* options, auto* queue) {
     rd_kafka_ConfigResource_t* one = wanted.get();

@@ -37,16 +37,15 @@ Result<std::unique_ptr<KafkaWriter>> KafkaWriter::open(const KafkaSettings& sett
 }
 
 Status KafkaWriter::start() {
-  auto client = make_client(RD_KAFKA_PRODUCER, settings_,
-                            {{"linger.ms", "5"},
-                             {"partitioner", "murmur2_random"},  // as Java's clients
-                             {"compression.codec", "lz4"},
-                             {"message.max.bytes", "10000000"},  // the broker decides
-                             {"queue.buffering.max.kbytes", "16384"}},
-                            fixed_, {this, on_error, nullptr, on_delivery});
-  if (!client) return std::move(client).error();
+  auto client = TAKE(make_client(RD_KAFKA_PRODUCER, settings_,
+                                 {{"linger.ms", "5"},
+                                  {"partitioner", "murmur2_random"},  // as Java's clients
+                                  {"compression.codec", "lz4"},
+                                  {"message.max.bytes", "10000000"},  // the broker decides
+                                  {"queue.buffering.max.kbytes", "16384"}},
+                                 fixed_, {this, on_error, nullptr, on_delivery}));
   last_topic_.reset();
-  client_ = std::move(*client);
+  client_ = std::move(client);
   return Ok{};
 }
 
@@ -170,10 +169,9 @@ void KafkaWriter::look_up(const std::string& topic) {
 }
 
 Status KafkaWriter::check_retention(const std::string& topic) {
-  auto found = topic_settings(client_.get(), topic, settings_.request_ms);
-  if (!found) return found.error();
+  auto found = TAKE(topic_settings(client_.get(), topic, settings_.request_ms));
   // A user who may not read the settings has none here, and is trusted.
-  const std::string& policy = (*found)["cleanup.policy"];
+  const std::string& policy = found["cleanup.policy"];
   if (policy.find("delete") == std::string::npos) return Ok{};
   return Error{Code::invalid, fmt::format("topic {} has cleanup.policy={}, which removes rows that the table still "
                                           "has: set it to compact, or name another topic",

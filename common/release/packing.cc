@@ -84,8 +84,7 @@ struct Unpacker {
   std::function<Status(const std::string& path, TreeFile file)> write;
 
   Status run(std::string_view download, std::int64_t bytes_left) const {
-    const auto files = packed_files(download);
-    TRY(files);
+    const auto files = TAKE(packed_files(download));
     const auto put = [&](const std::string& path, bool executable, Result<std::string> content) -> Status {
       if (!content) return content.error();
       bytes_left -= std::ssize(*content);
@@ -93,13 +92,12 @@ struct Unpacker {
       return write(path, {executable, std::move(*content)});
     };
     for (const auto& [path, executable] : base)
-      if (!files->contains(path)) TRY(put(path, executable, read_base(path)));
-    for (const auto& [path, file] : *files) {
+      if (!files.contains(path)) TRY(put(path, executable, read_base(path)));
+    for (const auto& [path, file] : files) {
       if (file.mode == '-') continue;
       if (static_cast<std::int64_t>(file.size) > bytes_left) return bad_download("holds more than was signed");
-      const auto former = base.contains(path) ? read_base(path) : Result<std::string>(std::string());
-      if (!former) return former.error();
-      TRY(put(path, file.mode == 'x', expanded(file, *former)));
+      const auto former = TAKE(base.contains(path) ? read_base(path) : Result<std::string>(std::string()));
+      TRY(put(path, file.mode == 'x', expanded(file, former)));
     }
     return Ok{};
   }
@@ -174,9 +172,8 @@ Status unpack_to_folder(const UnpackPaths& paths, const TreeDigest& expected) {
   if (io::file_exists(paths.target)) return Error{Code::exists, paths.target + " exists already"};
   Unpacker unpacker;
   if (!paths.base.empty()) {
-    auto listed = list_folder(paths.base);
-    TRY(listed);
-    unpacker.base = std::move(*listed);
+    auto listed = TAKE(list_folder(paths.base));
+    unpacker.base = std::move(listed);
   }
   std::set<std::string> folders;
   unpacker.read_base = [&](const std::string& path) { return io::read_file(paths.base + '/' + path); };
@@ -188,9 +185,8 @@ Status unpack_to_folder(const UnpackPaths& paths, const TreeDigest& expected) {
   const auto run = [&](std::string_view bytes) { return unpacker.run(bytes, expected.bytes); };
   TRY(paths.download.empty() ? run(download_head) : with_content_of(paths.download, run));
   for (const std::string& folder : folders) TRY(sync_folder(folder));
-  const auto found = digest_of_folder(paths.target);
-  TRY(found);
-  return check_digest(*found, expected);
+  const auto found = TAKE(digest_of_folder(paths.target));
+  return check_digest(found, expected);
 }
 
 }  // namespace edgelog::release

@@ -62,13 +62,11 @@ Result<std::map<std::string, bool>> list_folder(const std::string& folder) {
 }
 
 Result<TreeDigest> digest_of_folder(const std::string& folder) {
-  const auto files = list_folder(folder);
-  TRY(files);
+  const auto files = TAKE(list_folder(folder));
   Listing listing;
-  for (const auto& [path, executable] : *files) {
-    const auto content = io::read_file(fmt::format("{}/{}", folder, path));
-    TRY(content);
-    listing.add(path, executable, *content);
+  for (const auto& [path, executable] : files) {
+    const auto content = TAKE(io::read_file(fmt::format("{}/{}", folder, path)));
+    listing.add(path, executable, content);
     if (listing.bytes() > tree_bytes_max) return Error{Code::corrupt, folder + ": no release is that large"};
   }
   return listing.digest();

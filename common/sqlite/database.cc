@@ -61,9 +61,8 @@ Result<bool> Statement::step() {
 
 Status Statement::run() {
   while (true) {
-    auto row = step();
-    if (!row) return std::move(row).error();
-    if (!*row) break;
+    auto row = TAKE(step());
+    if (!row) break;
   }
   reset();
   return Ok{};
@@ -120,11 +119,9 @@ Result<Statement> Database::prepare(std::string_view sql) {
 }
 
 Result<std::int64_t> Database::pragma(const char* sql) {
-  auto statement = prepare(sql);
-  if (!statement) return std::move(statement).error();
-  auto row = statement->step();
-  if (!row) return std::move(row).error();
-  return *row ? statement->integer(0) : 0;
+  auto statement = TAKE(prepare(sql));
+  auto row = TAKE(statement.step());
+  return row ? statement.integer(0) : 0;
 }
 
 Status Database::checkpoint() {

@@ -34,18 +34,17 @@ Result<std::string> ChangeRows::sent_columns(const Member* member) {
     oids.push_back(column.type);
     modifiers.push_back(column.modifier);
   }
-  const auto declared = database_.prepared(
+  const auto declared = TAKE(database_.prepared(
       "SELECT format_type(base.oid, base.modifier) FROM unnest($1::oid[], $2::int[]) WITH ORDINALITY u(o, m, n), " +
           base_type_sql("u.o", "u.m") + " ORDER BY u.n",
-      {fmt::format("{{{}}}", fmt::join(oids, ",")), fmt::format("{{{}}}", fmt::join(modifiers, ","))});
-  if (!declared) return declared.error();
+      {fmt::format("{{{}}}", fmt::join(oids, ",")), fmt::format("{{{}}}", fmt::join(modifiers, ","))}));
   std::vector<std::string> columns;
   for (std::size_t i = 0; i < relation_.columns.size(); ++i) {
     const std::string& name = relation_.columns[i].name;
     const MemberColumn* known = member == nullptr ? nullptr : member->column(name);
-    const bool dropped = (*declared)[i][0] == "???";
+    const bool dropped = declared[i][0] == "???";
     if (dropped) problem_ = fmt::format("the type of the column \"{}\" was dropped", name);
-    columns.push_back(fmt::format("u.c{}::{}{} AS {}", i, dropped ? "text" : (*declared)[i][0],
+    columns.push_back(fmt::format("u.c{}::{}{} AS {}", i, dropped ? "text" : declared[i][0],
                                   known == nullptr ? "" : known->collation, database_.quoted(name)));
   }
   return fmt::format("{}", fmt::join(columns, ", "));
@@ -77,8 +76,7 @@ Status ChangeRows::describe(const Checkpoint& then, const TableShape& now) {
       problem_ = "the table was altered, and its columns at the time of this change are unknown";
     member = nullptr;
   }
-  const auto sent = sent_columns(member);
-  if (!sent) return sent.error();
+  const auto sent = TAKE(sent_columns(member));
   std::vector<std::string> arrays, aliases;
   in_key_.clear();
   old_key_logged_ = true;
@@ -93,7 +91,7 @@ Status ChangeRows::describe(const Checkpoint& then, const TableShape& now) {
   }
   const std::string from = fmt::format(
       "FROM unnest({}) WITH ORDINALITY AS u({}, place), LATERAL (SELECT {} FROM (SELECT {}) sent) t ORDER BY u.place",
-      fmt::join(arrays, ", "), fmt::join(aliases, ", "), shown_columns(&now.root(), member), *sent);
+      fmt::join(arrays, ", "), fmt::join(aliases, ", "), shown_columns(&now.root(), member), sent);
   keys_sql_ = fmt::format("SELECT {} {}", key_expression(database_, now.key, "t"), from);
   rows_sql_ = "SELECT pg_catalog.row_to_json(t.*)::text " + from;
   described_ = {then.fingerprint, now.fingerprint};

@@ -165,15 +165,13 @@ Result<PostgresResult> Postgres::run(const std::string& sql, const std::vector<s
 }
 
 Result<TextRows> Postgres::rows(const std::string& sql, const std::vector<std::string>& parameters) {
-  const auto result = run(sql, parameters);
-  if (!result) return result.error();
-  return texts_of(result->get());
+  const auto result = TAKE(run(sql, parameters));
+  return texts_of(result.get());
 }
 
 Result<std::string> Postgres::value(const std::string& sql, const std::vector<std::string>& parameters) {
-  const auto found = rows(sql, parameters);
-  if (!found) return found.error();
-  return found->empty() ? std::string() : found->front().front();
+  const auto found = TAKE(rows(sql, parameters));
+  return found.empty() ? std::string() : found.front().front();
 }
 
 Result<TextRows> Postgres::prepared(const std::string& sql, const std::vector<std::string>& parameters) {

@@ -65,19 +65,18 @@ std::string members_sql() {
 }  // namespace
 
 Result<Fingerprint> read_fingerprint(Postgres& database, const FollowedTable& followed) {
-  const auto rows = database.prepared(fingerprint_sql, {database.quoted_table(followed.table), followed.publication,
-                                                        followed.topic + " " + followed.key});
-  if (!rows) return rows.error();
-  const auto& row = rows->front();
+  const auto rows =
+      TAKE(database.prepared(fingerprint_sql, {database.quoted_table(followed.table), followed.publication,
+                                               followed.topic + " " + followed.key}));
+  const auto& row = rows.front();
   return Fingerprint{row[0], row[1], row[2]};
 }
 
 Result<std::vector<Member>> read_members(Postgres& database, const std::string& table) {
-  const auto rows = database.prepared(members_sql(), {database.quoted_table(table)});
-  if (!rows) return rows.error();
-  if (rows->empty()) return Error{Code::invalid, fmt::format("table {} does not exist", table)};
+  const auto rows = TAKE(database.prepared(members_sql(), {database.quoted_table(table)}));
+  if (rows.empty()) return Error{Code::invalid, fmt::format("table {} does not exist", table)};
   std::vector<Member> members;
-  for (const auto& row : *rows) {
+  for (const auto& row : rows) {
     const auto oid = number_in<std::uint32_t>(row[0]);
     if (members.empty() || members.back().oid != oid)
       members.push_back({oid, row[1], row[2][0], row[3] == "t", row[4] == "t", row[5] == "t", row[6] == "t"});
@@ -88,33 +87,30 @@ Result<std::vector<Member>> read_members(Postgres& database, const std::string& 
 
 Status read_rejoined(Postgres& database, const FollowedTable& followed, TableShape& shape) {
   if (shape.members.size() == 1) return Ok{};
-  const auto rows = database.rows(R"(WITH RECURSIVE up(member, published, ancestor, linked) AS (
+  const auto rows = TAKE(database.rows(R"(WITH RECURSIVE up(member, published, ancestor, linked) AS (
         SELECT prrelid, age(r.xmin), prrelid, r.xmin::text
         FROM pg_publication_rel r JOIN pg_publication p ON p.oid = prpubid WHERE pubname = $1 UNION
         SELECT member, published, inhparent, i.xmin::text FROM up JOIN pg_inherits i ON inhrelid = ancestor
         WHERE ancestor <> $2)
       SELECT member, linked FROM up WHERE age(linked::xid) < published ORDER BY age(linked::xid) DESC)",
-                                  {followed.publication, std::to_string(shape.root().oid)});
-  if (!rows) return rows.error();
-  for (const auto& row : *rows)
+                                       {followed.publication, std::to_string(shape.root().oid)}));
+  for (const auto& row : rows)
     for (Member& member : shape.members)
       if (member.oid == number_in<std::uint32_t>(row[0])) member.rejoined = number_in<std::uint32_t>(row[1]);
   return Ok{};
 }
 
 Status read_key(Postgres& database, const FollowedTable& followed, TableShape& shape) {
-  auto key = key_parts(database, followed.table, followed.key);
-  if (!key) return std::move(key).error();
-  shape.key = std::move(*key);
+  auto key = TAKE(key_parts(database, followed.table, followed.key));
+  shape.key = std::move(key);
   const auto indexed =
-      database.rows(R"(SELECT indexrelid, attname FROM pg_index JOIN pg_attribute ON attrelid = indrelid
+      TAKE(database.rows(R"(SELECT indexrelid, attname FROM pg_index JOIN pg_attribute ON attrelid = indrelid
       WHERE indrelid = $1 AND indisunique AND indimmediate AND indisvalid AND indpred IS NULL AND indexprs IS NULL
       AND attnum = ANY (indkey[0:indnkeyatts - 1]))",
-                    {std::to_string(shape.root().oid)});
-  if (!indexed) return indexed.error();
+                         {std::to_string(shape.root().oid)}));
   std::set<std::string> within_key;
-  for (const auto& row : *indexed) within_key.insert(row[0]);
-  for (const auto& row : *indexed)
+  for (const auto& row : indexed) within_key.insert(row[0]);
+  for (const auto& row : indexed)
     if (std::find(shape.key.begin(), shape.key.end(), KeyPart{true, row[1]}) == shape.key.end())
       within_key.erase(row[0]);
   // An index does not span children made with INHERITS.
@@ -124,19 +120,17 @@ Status read_key(Postgres& database, const FollowedTable& followed, TableShape& s
 
 Status check_ordinary(Postgres& database, const Member& table) {
   const std::string oid = std::to_string(table.oid);
-  const auto found = database.rows(
-      "SELECT row_security_active($1::oid), to_regclass('timescaledb_information.hypertables') IS NOT NULL", {oid});
-  if (!found) return found.error();
-  if (found->front()[0] == "t")
+  const auto found = TAKE(database.rows(
+      "SELECT row_security_active($1::oid), to_regclass('timescaledb_information.hypertables') IS NOT NULL", {oid}));
+  if (found.front()[0] == "t")
     return Error{Code::invalid, fmt::format("row-level security hides rows of {} from this user, but not their "
                                             "changes: give the user BYPASSRLS, or use mode = \"compare\"",
                                             table.name)};
-  if (found->front()[1] != "t") return Ok{};
-  const auto hyper = database.value(R"(SELECT 1 FROM timescaledb_information.hypertables
+  if (found.front()[1] != "t") return Ok{};
+  const auto hyper = TAKE(database.value(R"(SELECT 1 FROM timescaledb_information.hypertables
       WHERE to_regclass(format('%I.%I', hypertable_schema, hypertable_name)) = $1::oid)",
-                                    {oid});
-  if (!hyper) return hyper.error();
-  if (hyper->empty()) return Ok{};
+                                         {oid}));
+  if (hyper.empty()) return Ok{};
   return Error{
       Code::invalid,
       fmt::format("{} is a hypertable, whose changes appear under the names of its chunks: use mode = \"compare\"",

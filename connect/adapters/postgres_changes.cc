@@ -52,12 +52,10 @@ Status PostgresChanges::claim() {
 // Reads and checks the shape until it matches the catalog.
 Status PostgresChanges::describe() {
   for (int tries = 0; tries < 20; ++tries) {
-    const auto fingerprint = read_fingerprint(database_, followed_);
-    if (!fingerprint) return fingerprint.error();
-    if (*fingerprint == shape_.fingerprint) return Ok{};
-    auto members = read_members(database_, followed_.table);
-    if (!members) return std::move(members).error();
-    TableShape shape{*fingerprint, std::move(*members), {}};
+    const auto fingerprint = TAKE(read_fingerprint(database_, followed_));
+    if (fingerprint == shape_.fingerprint) return Ok{};
+    auto members = TAKE(read_members(database_, followed_.table));
+    TableShape shape{fingerprint, std::move(members), {}};
     for (const Member& member : shape.members)
       if (claimed_ && !check_harmless({{}, {member}, {}})) TRY(slot_.withdraw(member));
     TRY(check_ordinary(database_, shape.root()));
@@ -78,9 +76,8 @@ Result<PostgresSlot::State> PostgresChanges::slot_state() {
 
 Status PostgresChanges::inspect() {
   inspected_ = io::boottime_now();
-  const auto state = slot_state();
-  if (!state) return state.error();
-  if (!state->usable)
+  const auto state = TAKE(slot_state());
+  if (!state.usable)
     return Error{Code::io, fmt::format("the replication slot or publication {} is gone", slot_.name())};
   for (;;) {
     TRY(describe());
@@ -100,21 +97,18 @@ std::string PostgresChanges::position(std::uint64_t lsn, std::uint32_t number) c
 }
 
 Result<ChangeLog::Opened> PostgresChanges::open(const std::string& after) {
-  const auto origin = stream_.origin();
-  if (!origin) return origin.error();
-  origin_ = *origin;
+  const auto origin = TAKE(stream_.origin());
+  origin_ = origin;
   TRY(describe());
-  const auto state = slot_state();
-  if (!state) return state.error();
-  const auto loaded = slot_.load(shape_);
-  if (!loaded) return loaded.error();
-  checkpoint_ = *loaded;
+  const auto state = TAKE(slot_state());
+  const auto loaded = TAKE(slot_.load(shape_));
+  checkpoint_ = loaded;
   TRY(mark());
   const bool valid = after.starts_with(origin_ + "/") && after != checkpoint_.void_position;
   // A topic that is ahead of the database, or another timeline: the database was restored from a copy.
   const bool restored = (valid && after > position(mark_, 0)) || (follows() && checkpoint_.origin != origin_);
   after_ = valid && !restored ? after : position(0, 0);
-  if (!state->usable || restored) {
+  if (!state.usable || restored) {
     const bool lost = !after.empty() || checkpoint_.phase != Phase::fresh;
     checkpoint_ = {};
     checkpoint_.phase = lost ? Phase::lost : Phase::fresh;
@@ -174,15 +168,13 @@ Result<std::vector<Change>> PostgresChanges::poll(Duration wait) {
 Status PostgresChanges::receive(Duration wait) {
   constexpr std::size_t changes_max = 10'000, bytes_max = 8 << 20;
   if (!stream_.started()) {
-    const auto state = slot_state();
-    if (!state) return state.error();
-    TRY(stream_.start(slot_.name(), state->confirmed));
+    const auto state = TAKE(slot_state());
+    TRY(stream_.start(slot_.name(), state.confirmed));
   }
   while (pending_.size() < changes_max && stream_.held_bytes() < bytes_max && !beyond_snapshot_) {
-    auto message = stream_.next(std::exchange(wait, Duration{}));
-    if (!message) return std::move(message).error();
-    if (!*message) break;
-    TRY(handle(std::move(**message)));
+    auto message = TAKE(stream_.next(std::exchange(wait, Duration{})));
+    if (!message) break;
+    TRY(handle(std::move(*message)));
   }
   return stream_.held_bytes() == 0 && !reached() ? stream_.report(true) : Ok{};
 }
@@ -221,9 +213,8 @@ bool PostgresChanges::next_is_new() {
 // catalog hides its DDL.
 Status PostgresChanges::await_visibility() {
   for (int tries = 0; !unseen_.empty(); ++tries) {
-    const auto text = database_.value("SELECT pg_current_snapshot()");
-    if (!text) return text.error();
-    std::erase_if(unseen_, [now = Snapshot(*text)](std::uint32_t xid) { return now.sees(xid); });
+    const auto text = TAKE(database_.value("SELECT pg_current_snapshot()"));
+    std::erase_if(unseen_, [now = Snapshot(text)](std::uint32_t xid) { return now.sees(xid); });
     const bool has_children = shape_.members.size() > 1;
     if (unseen_.empty() || (!redescribed_ && !has_children)) break;
     if (tries == 100) {
@@ -258,9 +249,8 @@ Result<std::string> PostgresChanges::generated(const Change& change) {
 }
 
 Status PostgresChanges::mark() {
-  const auto lsn = database_.value("SELECT pg_current_wal_flush_lsn() - '0/0'");
-  if (!lsn) return lsn.error();
-  mark_ = number_in<std::uint64_t>(*lsn);
+  const auto lsn = TAKE(database_.value("SELECT pg_current_wal_flush_lsn() - '0/0'"));
+  mark_ = number_in<std::uint64_t>(lsn);
   return Ok{};
 }
 
@@ -268,12 +258,11 @@ Status PostgresChanges::mark() {
 Status PostgresChanges::check_writers() {
   const std::string& publication = shape_.fingerprint.publication;
   if (publication == checkpoint_.fingerprint.publication) return Ok{};
-  const auto rows = database_.rows(R"(SELECT virtualtransaction FROM pg_locks WHERE relation = ANY ($1::oid[])
+  const auto rows = TAKE(database_.rows(R"(SELECT virtualtransaction FROM pg_locks WHERE relation = ANY ($1::oid[])
       AND mode = 'RowExclusiveLock' AND database = (SELECT oid FROM pg_database WHERE datname = current_database()))",
-                                   {shape_.oids()});
-  if (!rows) return rows.error();
+                                        {shape_.oids()}));
   std::set<std::string> open;
-  for (const auto& row : *rows)
+  for (const auto& row : rows)
     if (writers_of_ != publication || writers_.contains(row[0])) open.insert(row[0]);
   writers_of_ = publication;
   writers_ = std::move(open);
@@ -288,14 +277,12 @@ Status PostgresChanges::take_snapshot() {
       SET idle_in_transaction_session_timeout = 0;
       BEGIN ISOLATION LEVEL REPEATABLE READ READ ONLY; LOCK TABLE {} IN ACCESS SHARE MODE)",
                                shape_.root().name)));
-  const auto text = reading_.value("SELECT pg_current_snapshot()");
-  if (!text) return text.error();
-  const auto fingerprint = read_fingerprint(reading_, followed_);
-  if (!fingerprint) return fingerprint.error();
-  if (*fingerprint != shape_.fingerprint) return Error{Code::locked, "the table is being altered"};
-  std::erase_if(unseen_, [now = Snapshot(*text)](std::uint32_t xid) { return now.sees(xid); });
+  const auto text = TAKE(reading_.value("SELECT pg_current_snapshot()"));
+  const auto fingerprint = TAKE(read_fingerprint(reading_, followed_));
+  if (fingerprint != shape_.fingerprint) return Error{Code::locked, "the table is being altered"};
+  std::erase_if(unseen_, [now = Snapshot(text)](std::uint32_t xid) { return now.sees(xid); });
   if (!unseen_.empty()) return Error{Code::locked, "a commit waits for a synchronous standby"};
-  frozen_ = *text;
+  frozen_ = text;
   return Ok{};
 }
 

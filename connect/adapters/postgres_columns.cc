@@ -110,9 +110,8 @@ Result<Column> typed_column(Postgres& database, const std::vector<std::string>& 
   Column column{row[type_fields], row[4] == "t" ? type_named(type_name) : Type::other, row[1]};
   set_limits(column, type_name, number_in<int>(modifier));
   if (category != "A" && category != "C" && category != "R") return column;
-  const auto parts = read_parts(database, row[5], modifier);
-  if (!parts) return parts.error();
-  for (const auto& each : *parts) {
+  const auto parts = TAKE(read_parts(database, row[5], modifier));
+  for (const auto& each : parts) {
     auto part = typed_column(database, each);
     if (!part) return part;
     column.parts.push_back(std::move(*part));
@@ -136,27 +135,26 @@ constexpr const char* composites_version_sql = R"((
 
 // Any column of a view may have a default in the table behind it.
 Result<std::vector<Column>> read_columns(Postgres& database, const std::string& table) {
-  const auto rows = database.rows(fmt::format(R"(SELECT {}, a.attname,
+  const auto rows =
+      TAKE(database.rows(fmt::format(R"(SELECT {}, a.attname,
       a.atthasdef OR a.attidentity = 'd' OR (SELECT typdefault IS NOT NULL FROM pg_type WHERE oid = a.atttypid)
         OR (SELECT relkind = 'v' FROM pg_class WHERE oid = a.attrelid),
       a.attgenerated <> '' OR a.attidentity = 'a', a.attrelid < 16384, {}
       FROM pg_attribute a, {} JOIN pg_type t ON t.oid = base.oid
       WHERE a.attrelid = to_regclass($1) AND a.attnum > 0 AND NOT a.attisdropped ORDER BY a.attnum)",
-                                              type_sql, next_number_sql, base_type_sql("a.atttypid", "a.atttypmod")),
-                                  {database.quoted_table(table)});
-  if (!rows) return rows.error();
+                                     type_sql, next_number_sql, base_type_sql("a.atttypid", "a.atttypmod")),
+                         {database.quoted_table(table)}));
   std::vector<Column> columns;
-  for (const auto& row : *rows) {
+  for (const auto& row : rows) {
     const auto own = std::span(row).subspan(type_fields + 1);
     if (own[2] == "t")
       return Error{Code::invalid,
                    fmt::format("{} is a system table: name another with table = \"SCHEMA.TABLE\"", table)};
-    auto column = typed_column(database, row);
-    if (!column) return std::move(column).error();
-    column->has_default = own[0] == "t";
-    column->generated = own[1] == "t";
-    column->next_number = own[3];
-    columns.push_back(std::move(*column));
+    auto column = TAKE(typed_column(database, row));
+    column.has_default = own[0] == "t";
+    column.generated = own[1] == "t";
+    column.next_number = own[3];
+    columns.push_back(std::move(column));
   }
   return columns;
 }
@@ -171,18 +169,16 @@ Result<std::string> read_version(Postgres& database, const std::string& table) {
             FROM pg_trigger WHERE tgrelid = c.oid ORDER BY tgname), {})
       FROM pg_class c WHERE c.oid = to_regclass($1))",
                                              composites_version_sql);
-  const auto rows = database.prepared(sql, {database.quoted_table(table)});
-  if (!rows) return rows.error();
-  return rows->empty() ? std::string() : rows->front().front();
+  const auto rows = TAKE(database.prepared(sql, {database.quoted_table(table)}));
+  return rows.empty() ? std::string() : rows.front().front();
 }
 
 Result<TableTraits> read_traits(Postgres& database, const std::string& table) {
   const auto rows =
-      database.rows("SELECT relhasrules, row_security_active(oid) FROM pg_class WHERE oid = to_regclass($1)",
-                    {database.quoted_table(table)});
-  if (!rows) return rows.error();
-  if (rows->empty()) return TableTraits{};
-  const bool rules = rows->front()[0] == "t", row_security = rows->front()[1] == "t";  // a view has a rule
+      TAKE(database.rows("SELECT relhasrules, row_security_active(oid) FROM pg_class WHERE oid = to_regclass($1)",
+                         {database.quoted_table(table)}));
+  if (rows.empty()) return TableTraits{};
+  const bool rules = rows.front()[0] == "t", row_security = rows.front()[1] == "t";  // a view has a rule
   return TableTraits{!rules && !row_security, row_security};
 }
 

@@ -28,13 +28,12 @@ const char* declaration(Type type) {
 
 // A duplicate of a number that the table gave itself is not the record's fault.
 Status blame_sequence(Postgres& database, const Write& write, Outcome& outcome) {
-  const auto serial = database.rows(R"(SELECT attname, sequence FROM pg_index JOIN pg_class c ON c.oid = indexrelid
+  const auto serial = TAKE(database.rows(R"(SELECT attname, sequence FROM pg_index JOIN pg_class c ON c.oid = indexrelid
       JOIN pg_attribute ON attrelid = indrelid AND attnum = ANY (indkey[0:indnkeyatts - 1]),
       pg_get_serial_sequence(indrelid::regclass::text, attname) sequence
       WHERE indrelid = to_regclass($1) AND c.relname = $2 AND sequence IS NOT NULL)",
-                                    {database.quoted_table(write.table), outcome.constraint});
-  if (!serial) return serial.error();
-  for (const auto& row : *serial) {
+                                         {database.quoted_table(write.table), outcome.constraint}));
+  for (const auto& row : serial) {
     const auto& given = write.sheet.columns;
     if (std::any_of(given.begin(), given.end(), [&](std::size_t i) { return write.columns[i].name == row[0]; }))
       continue;
@@ -50,12 +49,11 @@ Status blame_sequence(Postgres& database, const Write& write, Outcome& outcome) 
 Status explain_violation(Postgres& database, const Write& write, Outcome& outcome) {
   if (outcome.constraint.empty() || write.sheet.rows.size() != 1) return Ok{};
   if (outcome.blame == Blame::record) return blame_sequence(database, write, outcome);
-  const auto read = database.rows(R"(SELECT attname FROM pg_attribute WHERE attrelid = to_regclass($1)
+  const auto read = TAKE(database.rows(R"(SELECT attname FROM pg_attribute WHERE attrelid = to_regclass($1)
       AND (atttypid IN (SELECT oid FROM pg_type WHERE typname = $2 AND typtype = 'd')
         OR EXISTS (SELECT FROM pg_constraint WHERE conrelid = attrelid AND conname = $2 AND attnum = ANY (conkey))))",
-                                  {database.quoted_table(write.table), outcome.constraint});
-  if (!read) return read.error();
-  for (const auto& row : *read) outcome.columns.push_back(row[0]);
+                                       {database.quoted_table(write.table), outcome.constraint}));
+  for (const auto& row : read) outcome.columns.push_back(row[0]);
   return Ok{};
 }
 
@@ -86,18 +84,17 @@ Status PostgresStore::alter(const std::string& sql, std::string& state) {
 }
 
 Status PostgresStore::prepare_offsets() {
-  const auto found = database_.value(
-      "SELECT bool_or(attname = 'last_record') FROM pg_attribute WHERE attrelid = to_regclass('edgelog_offsets')");
-  if (!found) return found.error();
+  const auto found = TAKE(database_.value(
+      "SELECT bool_or(attname = 'last_record') FROM pg_attribute WHERE attrelid = to_regclass('edgelog_offsets')"));
   last_records_ = true;
   std::string state;
   // Two workers may start at once: CREATE TABLE IF NOT EXISTS alone can fail then.
-  if (found->empty())
+  if (found.empty())
     return alter(R"(SELECT pg_advisory_xact_lock(hashtext('edgelog_offsets'));
         CREATE TABLE IF NOT EXISTS edgelog_offsets (connector text, topic text, "partition" integer,
         next bigint NOT NULL, last_record text, PRIMARY KEY (connector, topic, "partition")))",
                  state);
-  if (*found == "t") return Ok{};
+  if (found == "t") return Ok{};
   const auto added = alter("ALTER TABLE edgelog_offsets ADD COLUMN IF NOT EXISTS last_record text", state);
   last_records_ = bool(added);
   if (!added)
@@ -108,12 +105,11 @@ Status PostgresStore::prepare_offsets() {
 
 Result<std::map<Place, Stored>> PostgresStore::offsets() {
   const auto rows =
-      database_.rows(fmt::format("SELECT topic, \"partition\", next, {} FROM edgelog_offsets WHERE connector = $1",
-                                 last_records_ ? "last_record" : "NULL"),
-                     {settings_.connector});
-  if (!rows) return rows.error();
+      TAKE(database_.rows(fmt::format("SELECT topic, \"partition\", next, {} FROM edgelog_offsets WHERE connector = $1",
+                                      last_records_ ? "last_record" : "NULL"),
+                          {settings_.connector}));
   std::map<Place, Stored> offsets;
-  for (const auto& row : *rows)
+  for (const auto& row : rows)
     offsets[{row[0], number_in<std::int32_t>(row[1])}] = {number_in<std::int64_t>(row[2]), row[3]};
   return offsets;
 }
@@ -126,43 +122,36 @@ Status PostgresStore::begin_at(const Place& place, std::int64_t offset) {
 
 Result<Description> PostgresStore::describe(const std::string& table, NewTable shape) {
   for (int tries = 0; tries < 2; ++tries) {
-    auto current = read_version(database_, table);
-    if (!current) return std::move(current).error();
-    auto columns = read_columns(database_, table);
-    if (!columns) return std::move(columns).error();
-    if (columns->empty()) {
+    auto current = TAKE(read_version(database_, table));
+    auto columns = TAKE(read_columns(database_, table));
+    if (columns.empty()) {
       TRY(create(table, shape));
       continue;
     }
     if (settings_.latest) TRY(check_key(table));
-    TRY(check_time_column(table, *columns, settings_.rules, "timestamptz"));
-    const auto traits = read_traits(database_, table);
-    if (!traits) return traits.error();
-    traits_[table] = *traits;
-    auto own = read_own(table);
-    if (!own) return std::move(own).error();
-    return Description{std::move(*columns), std::move(*current), std::move(*own)};
+    TRY(check_time_column(table, columns, settings_.rules, "timestamptz"));
+    const auto traits = TAKE(read_traits(database_, table));
+    traits_[table] = traits;
+    auto own = TAKE(read_own(table));
+    return Description{std::move(columns), std::move(current), std::move(own)};
   }
   return Error{Code::not_found, fmt::format("database: table {} has no columns", table)};
 }
 
 // A table of 0.9 has only its comments, so it is noted while it still has them.
 Result<std::optional<OwnTable>> PostgresStore::read_own(const std::string& table) {
-  const auto readable = database_.value("SELECT has_table_privilege(to_regclass('edgelog_tables'), 'SELECT')");
-  if (!readable) return readable.error();
-  if (*readable == "t") {
-    const auto noted = database_.rows("SELECT event_columns FROM edgelog_tables WHERE name = $1", {table});
-    if (!noted) return noted.error();
-    if (!noted->empty()) return std::optional(OwnTable{text::split(noted->front().front(), ',')});
+  const auto readable = TAKE(database_.value("SELECT has_table_privilege(to_regclass('edgelog_tables'), 'SELECT')"));
+  if (readable == "t") {
+    const auto noted = TAKE(database_.rows("SELECT event_columns FROM edgelog_tables WHERE name = $1", {table}));
+    if (!noted.empty()) return std::optional(OwnTable{text::split(noted.front().front(), ',')});
   }
-  const auto marked = database_.rows(
+  const auto marked = TAKE(database_.rows(
       R"(SELECT string_agg(attname, ',') FILTER (WHERE said = $3 AND attname IN ('site', 'device', 'event_time'))
       FROM pg_attribute, col_description(attrelid, attnum) said
       WHERE attrelid = to_regclass($1) HAVING bool_or(said IN ($2, $3)))",
-      {database_.quoted_table(table), device_time_comment, event_column_comment});
-  if (!marked) return marked.error();
-  if (marked->empty()) return std::optional<OwnTable>();
-  const OwnTable own{text::split(marked->front().front(), ',')};
+      {database_.quoted_table(table), device_time_comment, event_column_comment}));
+  if (marked.empty()) return std::optional<OwnTable>();
+  const OwnTable own{text::split(marked.front().front(), ',')};
   note_own(table, own);
   return std::optional(own);
 }
@@ -215,17 +204,16 @@ Status PostgresStore::create(const std::string& table, NewTable shape) {
 
 // INSERT ... ON CONFLICT needs a unique index of the key alone.
 Status PostgresStore::check_key(const std::string& table) {
-  const auto result = database_.run(
+  const auto result = TAKE(database_.run(
       "SELECT count(*), bool_or(a.attidentity = 'a') "
       "FROM pg_index i JOIN pg_attribute a ON a.attrelid = i.indrelid AND a.attnum = i.indkey[0] WHERE "
       "i.indrelid = to_regclass($1) AND i.indisunique AND i.indpred IS NULL AND i.indnkeyatts = 1 AND a.attname = $2",
-      {database_.quoted_table(table), settings_.rules.key});
-  if (!result) return result.error();
-  if (*PQgetvalue(result->get(), 0, 1) == 't')
+      {database_.quoted_table(table), settings_.rules.key}));
+  if (*PQgetvalue(result.get(), 0, 1) == 't')
     return Error{Code::invalid, fmt::format("the table would replace the records' keys with its own numbers: "
                                             "ALTER TABLE {} ALTER {} SET GENERATED BY DEFAULT",
                                             database_.quoted_table(table), database_.quoted(settings_.rules.key))};
-  if (*PQgetvalue(result->get(), 0, 0) != '0') return Ok{};
+  if (*PQgetvalue(result.get(), 0, 0) != '0') return Ok{};
   return lacks_key_index(table, settings_.rules.key,
                          fmt::format("ALTER TABLE {} ADD PRIMARY KEY ({})", database_.quoted_table(table),
                                      database_.quoted(settings_.rules.key)));
@@ -261,12 +249,10 @@ Status PostgresStore::add_columns(const std::string& table, const std::vector<Co
 Result<bool> PostgresStore::is_empty(const std::string& table) {
   const std::string name = database_.quoted_table(table);
   const auto allowed =
-      database_.value("SELECT has_table_privilege($1, 'SELECT') AND NOT row_security_active($1)", {name});
-  if (!allowed) return allowed.error();
-  if (*allowed != "t") return false;
-  const auto found = database_.rows(fmt::format("SELECT 1 FROM {} LIMIT 1", name));
-  if (!found) return found.error();
-  return found->empty();
+      TAKE(database_.value("SELECT has_table_privilege($1, 'SELECT') AND NOT row_security_active($1)", {name}));
+  if (allowed != "t") return false;
+  const auto found = TAKE(database_.rows(fmt::format("SELECT 1 FROM {} LIMIT 1", name)));
+  return found.empty();
 }
 
 Status PostgresStore::add_window_index(const std::string& table) {

@@ -12,9 +12,8 @@ namespace edgelog::connect {
 
 Result<std::string> PostgresStream::origin() {
   TRY(connection_.connect(true));
-  const auto system = connection_.run("IDENTIFY_SYSTEM");
-  if (!system) return system.error();
-  return fmt::format("{}.{}", PQgetvalue(system->get(), 0, 0), PQgetvalue(system->get(), 0, 1));
+  const auto system = TAKE(connection_.run("IDENTIFY_SYSTEM"));
+  return fmt::format("{}.{}", PQgetvalue(system.get(), 0, 0), PQgetvalue(system.get(), 0, 1));
 }
 
 Status PostgresStream::start(const std::string& slot, std::uint64_t confirmed) {
@@ -72,15 +71,14 @@ Result<std::optional<pgoutput::Message>> PostgresStream::decode(std::string_view
     if (bytes[17] != 0) TRY(report(false));
   }
   if (bytes[0] != 'w' || bytes.size() < 25) return std::optional<pgoutput::Message>(pgoutput::Other{});
-  auto message = pgoutput::decode(bytes.substr(25));
-  if (!message) return std::move(message).error();
-  if (code_page_.has_gaps()) convert(*message);
-  if (std::holds_alternative<pgoutput::Begin>(*message)) inside_ = true;
-  if (const auto* commit = std::get_if<pgoutput::Commit>(&*message)) {
+  auto message = TAKE(pgoutput::decode(bytes.substr(25)));
+  if (code_page_.has_gaps()) convert(message);
+  if (std::holds_alternative<pgoutput::Begin>(message)) inside_ = true;
+  if (const auto* commit = std::get_if<pgoutput::Commit>(&message)) {
     end_ = std::max(end_, commit->end);
     inside_ = false;
   }
-  return std::optional(std::move(*message));
+  return std::optional(std::move(message));
 }
 
 void PostgresStream::convert(pgoutput::Message& message) {

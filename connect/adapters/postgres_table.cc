@@ -16,15 +16,14 @@ namespace {
 // A view or a policy may depend on the server's zone, but keys and JSON are written in UTC. So such rows are all found
 // first, and counting them switches the zone for the rest of the statement.
 Result<std::string> visible_rows(Postgres& database, const std::string& table) {
-  const auto found = database.rows(R"(SELECT relkind NOT IN ('r', 'p', 'm') OR relrowsecurity,
+  const auto found = TAKE(database.rows(R"(SELECT relkind NOT IN ('r', 'p', 'm') OR relrowsecurity,
       (SELECT string_agg(quote_ident(attname), ', ' ORDER BY attnum) FROM pg_attribute
        WHERE attrelid = c.oid AND attnum > 0 AND NOT attisdropped AND NOT has_table_privilege(c.oid, 'SELECT')
        AND has_column_privilege(c.oid, attnum, 'SELECT'))
       FROM pg_class c WHERE oid = to_regclass($1))",
-                                   {table});
-  if (!found) return found.error();
-  const bool computed = !found->empty() && found->front()[0] == "t";
-  const std::string columns = found->empty() ? "" : found->front()[1];
+                                        {table}));
+  const bool computed = !found.empty() && found.front()[0] == "t";
+  const std::string columns = found.empty() ? "" : found.front()[1];
   TRY(database.run(computed ? "SET TimeZone TO DEFAULT" : "SET TimeZone = 'UTC'"));
   if (!computed && columns.empty()) return table + " t";
   const std::string select = fmt::format("SELECT {} FROM {}", columns.empty() ? "*" : columns, table);
@@ -38,14 +37,13 @@ Result<std::string> visible_rows(Postgres& database, const std::string& table) {
 
 Result<std::vector<KeyPart>> key_parts(Postgres& database, const std::string& table, const std::string& key) {
   if (!key.empty()) return parse_key(key);
-  const auto result = database.run(
+  const auto result = TAKE(database.run(
       "SELECT a.attname FROM pg_index i, unnest(i.indkey::smallint[]) WITH ORDINALITY k(number, place), pg_attribute a "
       "WHERE i.indrelid = to_regclass($1) AND i.indisprimary AND a.attrelid = i.indrelid AND a.attnum = k.number "
       "AND k.place <= i.indnkeyatts ORDER BY k.place",
-      {database.quoted_table(table)});
-  if (!result) return result.error();
+      {database.quoted_table(table)}));
   std::vector<std::string> columns;
-  for (int row = 0; row < PQntuples(result->get()); ++row) columns.emplace_back(PQgetvalue(result->get(), row, 0));
+  for (int row = 0; row < PQntuples(result.get()); ++row) columns.emplace_back(PQgetvalue(result.get(), row, 0));
   if (!columns.empty()) return key_of(columns);
   return lacks_primary_key(table);
 }
@@ -116,11 +114,9 @@ Status PostgresTable::read(const Row& row) {
   TRY(database_.run("SET statement_timeout = 0; SET lock_timeout = '500ms'"));
   TRY(code_page_.load(database_));
   if (may_have_slot_) watch_old_slot();
-  const auto parts = key_parts(database_, table_, key_);
-  if (!parts) return parts.error();
-  const auto from = visible_rows(database_, database_.quoted_table(table_));
-  if (!from) return from.error();
-  return read_rows(database_, code_page_, *parts, *from, row);
+  const auto parts = TAKE(key_parts(database_, table_, key_));
+  const auto from = TAKE(visible_rows(database_, database_.quoted_table(table_)));
+  return read_rows(database_, code_page_, parts, from, row);
 }
 
 }  // namespace edgelog::connect

@@ -9,25 +9,22 @@ Status SqliteCache::clear() {
   options.describe = [](sqlite3* database, int result, std::string_view) {
     return sqlite::describe_error(database, result, "cache of rows in TMPDIR or /var/tmp");
   };
-  auto opened = sqlite::Database::open("", options);
-  if (!opened) return std::move(opened).error();
-  database_ = std::move(*opened);
+  auto opened = TAKE(sqlite::Database::open("", options));
+  database_ = std::move(opened);
   TRY(database_.execute("PRAGMA journal_mode = OFF; CREATE TABLE cache (key TEXT PRIMARY KEY, json, position); BEGIN"));
   for (const auto& [statement, sql] :
        {std::pair(&put_, "REPLACE INTO cache VALUES (?, ?, ?)"), std::pair(&erase_, "DELETE FROM cache WHERE key = ?"),
         std::pair(&get_, "SELECT json, position FROM cache WHERE key = ?")}) {
-    auto prepared = database_.prepare(sql);
-    if (!prepared) return std::move(prepared).error();
-    *statement = std::move(*prepared);
+    auto prepared = TAKE(database_.prepare(sql));
+    *statement = std::move(prepared);
   }
   return Ok{};
 }
 
 Result<std::optional<RowCache::Entry>> SqliteCache::get(std::string_view key) {
-  const auto found = get_.bind(1, key).step();
-  if (!found) return found.error();
+  const auto found = TAKE(get_.bind(1, key).step());
   std::optional<Entry> entry;
-  if (*found) entry = Entry{std::string(get_.text(0)), std::string(get_.text(1))};
+  if (found) entry = Entry{std::string(get_.text(0)), std::string(get_.text(1))};
   get_.reset();
   return entry;
 }

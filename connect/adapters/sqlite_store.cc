@@ -99,9 +99,8 @@ Status SqliteStore::connect() {
   const std::string folder = slash == std::string::npos ? "." : path_.substr(0, slash + 1);
   if (in_memory && ::access(folder.c_str(), W_OK) != 0)
     return Error{Code::io, fmt::format("sqlite:{}: cannot write to {}: {}", path_, folder, std::strerror(errno))};
-  auto opened = sqlite::Database::open(in_memory ? ":memory:" : path_, {.busy_timeout_ms = 10'000});
-  if (!opened) return std::move(opened).error();
-  database_ = std::move(*opened);
+  auto opened = TAKE(sqlite::Database::open(in_memory ? ":memory:" : path_, {.busy_timeout_ms = 10'000}));
+  database_ = std::move(opened);
   // A COMMIT in on_create would make a rehearsal permanent.
   if (rehearses_) sqlite3_commit_hook(database_.handle(), [](void*) { return 1; }, nullptr);
   auto status = prepare_offsets();
@@ -111,9 +110,8 @@ Status SqliteStore::connect() {
 
 Status SqliteStore::prepare_offsets() {
   // Readers go on while the sink writes. A file that belongs to somebody else keeps its journal mode.
-  const auto tables = database_.pragma("SELECT count(*) FROM sqlite_schema");
-  if (!tables) return tables.error();
-  if (*tables == 0 && !rehearses_) TRY(database_.execute("PRAGMA journal_mode = WAL"));
+  const auto tables = TAKE(database_.pragma("SELECT count(*) FROM sqlite_schema"));
+  if (tables == 0 && !rehearses_) TRY(database_.execute("PRAGMA journal_mode = WAL"));
   // Each connection has to ask for foreign keys. If they are declared wrongly, no program can be using them.
   if (database_.prepare("PRAGMA foreign_key_check")) TRY(database_.execute("PRAGMA foreign_keys = ON"));
   TRY(database_.execute(R"(PRAGMA synchronous = FULL; BEGIN IMMEDIATE;
@@ -125,34 +123,32 @@ Status SqliteStore::prepare_offsets() {
 }
 
 Result<std::vector<std::vector<std::string>>> SqliteStore::rows(const char* sql, const std::string& parameter) {
-  auto query = database_.prepare(sql);
-  if (!query) return std::move(query).error();
+  auto query = TAKE(database_.prepare(sql));
   std::vector<std::vector<std::string>> all;
-  auto more = query->bind(1, parameter).step();
-  for (; more && *more; more = query->step()) {
+  auto more = query.bind(1, parameter).step();
+  for (; more && *more; more = query.step()) {
     all.emplace_back();
-    for (int i = 0; i < sqlite3_column_count(query->handle()); ++i)
-      all.back().emplace_back(
-          query->is_null(i) ? "" : reinterpret_cast<const char*>(sqlite3_column_text(query->handle(), i)));
+    for (int i = 0; i < sqlite3_column_count(query.handle()); ++i)
+      all.back().emplace_back(query.is_null(i) ? ""
+                                               : reinterpret_cast<const char*>(sqlite3_column_text(query.handle(), i)));
   }
   TRY(more);
   return all;
 }
 
 Result<std::map<Place, Stored>> SqliteStore::offsets() {
-  const auto found = rows("SELECT topic, \"partition\", next, last_record FROM edgelog_offsets WHERE connector = ?",
-                          settings_.connector);
-  if (!found) return found.error();
+  const auto found = TAKE(rows(
+      "SELECT topic, \"partition\", next, last_record FROM edgelog_offsets WHERE connector = ?", settings_.connector));
   std::map<Place, Stored> offsets;
-  for (const auto& row : *found)
+  for (const auto& row : found)
     offsets[{row[0], number_in<std::int32_t>(row[1])}] = {number_in<std::int64_t>(row[2]), row[3]};
   return offsets;
 }
 
 Status SqliteStore::begin_at(const Place& place, std::int64_t offset) {
-  auto statement = database_.prepare("INSERT INTO edgelog_offsets VALUES (?, ?, ?, ?, NULL) ON CONFLICT DO NOTHING");
-  if (!statement) return std::move(statement).error();
-  return statement->bind(1, settings_.connector)
+  auto statement =
+      TAKE(database_.prepare("INSERT INTO edgelog_offsets VALUES (?, ?, ?, ?, NULL) ON CONFLICT DO NOTHING"));
+  return statement.bind(1, settings_.connector)
       .bind(2, place.topic)
       .bind(3, std::int64_t{place.partition})
       .bind(4, offset)
@@ -160,9 +156,8 @@ Status SqliteStore::begin_at(const Place& place, std::int64_t offset) {
 }
 
 Result<std::string> SqliteStore::version(const std::string& table) {
-  const auto found = rows("SELECT group_concat(sql) FROM sqlite_schema WHERE tbl_name = ? COLLATE NOCASE", table);
-  if (!found) return found.error();
-  return found->front().front();
+  const auto found = TAKE(rows("SELECT group_concat(sql) FROM sqlite_schema WHERE tbl_name = ? COLLATE NOCASE", table));
+  return found.front().front();
 }
 
 bool SqliteStore::is_strict(const std::string& table) {
@@ -172,19 +167,16 @@ bool SqliteStore::is_strict(const std::string& table) {
 
 Result<Description> SqliteStore::describe(const std::string& table, NewTable shape) {
   for (int tries = 0; tries < 2; ++tries) {
-    const auto sql = version(table);
-    if (!sql) return sql.error();
+    const auto sql = TAKE(version(table));
     // An INTEGER PRIMARY KEY numbers itself.
-    const auto found = rows(
-        "SELECT name, type, dflt_value IS NOT NULL OR pk AND type LIKE 'integer', hidden > 0 FROM "
-        "pragma_table_xinfo(?)",
-        table);
-    if (!found) return found.error();
-    const auto own = read_own(table, *sql);
-    if (!own) return own.error();
-    Description description{{}, *sql, *own};
+    const auto found =
+        TAKE(rows("SELECT name, type, dflt_value IS NOT NULL OR pk AND type LIKE 'integer', hidden > 0 FROM "
+                  "pragma_table_xinfo(?)",
+                  table));
+    const auto own = TAKE(read_own(table, sql));
+    Description description{{}, sql, own};
     const bool strict = is_strict(table);
-    for (const auto& row : *found)
+    for (const auto& row : found)
       description.columns.push_back({row[0], type_declared(row[1], strict), row[1], 0, row[2] == "1", row[3] == "1"});
     if (!description.columns.empty()) return description;
     TRY(create(table, shape));
@@ -194,12 +186,10 @@ Result<Description> SqliteStore::describe(const std::string& table, NewTable sha
 
 // A table of 0.9 has only the comments in its `definition`, so it is noted while it still has them.
 Result<std::optional<OwnTable>> SqliteStore::read_own(const std::string& table, const std::string& definition) {
-  const auto listed = version("edgelog_tables");
-  if (!listed) return listed.error();
-  if (!listed->empty()) {
-    const auto noted = rows("SELECT event_columns FROM edgelog_tables WHERE name = lower(?)", table);
-    if (!noted) return noted.error();
-    if (!noted->empty()) return std::optional(OwnTable{text::split(noted->front().front(), ',')});
+  const auto listed = TAKE(version("edgelog_tables"));
+  if (!listed.empty()) {
+    const auto noted = TAKE(rows("SELECT event_columns FROM edgelog_tables WHERE name = lower(?)", table));
+    if (!noted.empty()) return std::optional(OwnTable{text::split(noted.front().front(), ',')});
   }
   if (definition.find(device_time_comment) == std::string::npos) return std::optional<OwnTable>();
   OwnTable own;
@@ -211,10 +201,9 @@ Result<std::optional<OwnTable>> SqliteStore::read_own(const std::string& table, 
 
 Status SqliteStore::note_own(const std::string& table, const OwnTable& own) {
   TRY(database_.execute(own_tables_sql));
-  auto statement = database_.prepare("INSERT OR REPLACE INTO edgelog_tables VALUES (lower(?), ?)");
-  if (!statement) return std::move(statement).error();
+  auto statement = TAKE(database_.prepare("INSERT OR REPLACE INTO edgelog_tables VALUES (lower(?), ?)"));
   const std::string names = fmt::format("{}", fmt::join(own.event_columns, ","));
-  return statement->bind(1, table).bind(2, names).run();
+  return statement.bind(1, table).bind(2, names).run();
 }
 
 Status SqliteStore::create(const std::string& table, NewTable shape) {
@@ -259,9 +248,8 @@ Status SqliteStore::add_columns(const std::string& table, const std::vector<Colu
 
 Result<bool> SqliteStore::is_empty(const std::string& table) {
   const auto found =
-      database_.pragma(fmt::format("SELECT EXISTS (SELECT 1 FROM {})", sqlite::identifier(table)).c_str());
-  if (!found) return found.error();
-  return *found == 0;
+      TAKE(database_.pragma(fmt::format("SELECT EXISTS (SELECT 1 FROM {})", sqlite::identifier(table)).c_str()));
+  return found == 0;
 }
 
 Status SqliteStore::add_window_index(const std::string& table) {

@@ -80,19 +80,17 @@ std::optional<std::string_view> sqlite_cell(const sqlite::Statement& row, int co
 Result<std::string> SqliteTable::key_expression(sqlite::Database& database) {
   std::vector<KeyPart> parts;
   if (key_.empty()) {
-    auto columns = database.prepare("SELECT name FROM pragma_table_info(?) WHERE pk > 0 ORDER BY pk");
-    if (!columns) return std::move(columns).error();
-    columns->bind(1, table_);
+    auto columns = TAKE(database.prepare("SELECT name FROM pragma_table_info(?) WHERE pk > 0 ORDER BY pk"));
+    columns.bind(1, table_);
     std::vector<std::string> names;
-    auto more = columns->step();
-    for (; more && *more; more = columns->step()) names.emplace_back(utf8_of(*columns, 0));
+    auto more = columns.step();
+    for (; more && *more; more = columns.step()) names.emplace_back(utf8_of(columns, 0));
     TRY(more);
     if (names.empty()) return lacks_primary_key(table_);
     parts = key_of(names);
   } else {
-    auto parsed = parse_key(key_);
-    if (!parsed) return std::move(parsed).error();
-    parts = std::move(*parsed);
+    auto parsed = TAKE(parse_key(key_));
+    parts = std::move(parsed);
   }
   std::string sql;
   for (const auto& [is_column, text] : parts) {
@@ -111,25 +109,22 @@ Result<std::string> SqliteTable::key_expression(sqlite::Database& database) {
 
 // The file is opened each time, because another one may have been moved over it.
 Status SqliteTable::read(const Row& row) {
-  auto database = sqlite::Database::open(path_, {.access = sqlite::Access::read, .busy_timeout_ms = 10'000});
-  if (!database) return std::move(database).error();
-  const auto key = key_expression(*database);
-  if (!key) return key.error();
+  auto database = TAKE(sqlite::Database::open(path_, {.access = sqlite::Access::read, .busy_timeout_ms = 10'000}));
+  const auto key = TAKE(key_expression(database));
   // Reading from a copy frees the file at once: without WAL, a reader blocks the owner's writes, and the log may be
   // slow.
-  const auto copied = database->execute(
-      fmt::format("CREATE TEMP TABLE edgelog_copy AS SELECT *, {} FROM main.{}", *key, sqlite::identifier(table_)));
+  const auto copied = database.execute(
+      fmt::format("CREATE TEMP TABLE edgelog_copy AS SELECT *, {} FROM main.{}", key, sqlite::identifier(table_)));
   if (!copied)
-    return Error{sqlite3_errcode(database->handle()) == SQLITE_ERROR ? Code::invalid : Code::io,
-                 fmt::format("sqlite:{}: read {}: {}", path_, table_, sqlite3_errmsg(database->handle()))};
-  auto rows = database->prepare("SELECT * FROM temp.edgelog_copy");
-  if (!rows) return std::move(rows).error();
-  const int key_column = sqlite3_column_count(rows->handle()) - 1;
-  auto more = rows->step();
-  for (; more && *more; more = rows->step()) {
+    return Error{sqlite3_errcode(database.handle()) == SQLITE_ERROR ? Code::invalid : Code::io,
+                 fmt::format("sqlite:{}: read {}: {}", path_, table_, sqlite3_errmsg(database.handle()))};
+  auto rows = TAKE(database.prepare("SELECT * FROM temp.edgelog_copy"));
+  const int key_column = sqlite3_column_count(rows.handle()) - 1;
+  auto more = rows.step();
+  for (; more && *more; more = rows.step()) {
     std::string object;
-    const std::string problem = write_object(object, *rows, key_column);
-    TRY(row({rows->is_null(key_column) ? std::nullopt : std::optional(utf8_of(*rows, key_column)), object, problem}));
+    const std::string problem = write_object(object, rows, key_column);
+    TRY(row({rows.is_null(key_column) ? std::nullopt : std::optional(utf8_of(rows, key_column)), object, problem}));
   }
   TRY(more);
   return Ok{};

@@ -58,9 +58,8 @@ class PostgresStore::RowAccess final : public StoredRows {
 
   Result<bool> has_table(const std::string& table) override {
     TRY(store_.connect());
-    const auto found = database_.value("SELECT to_regclass($1) IS NOT NULL", {database_.quoted_table(table)});
-    TRY(found);
-    return *found == "t";
+    const auto found = TAKE(database_.value("SELECT to_regclass($1) IS NOT NULL", {database_.quoted_table(table)}));
+    return found == "t";
   }
 
   Status scan(const std::string& table, const std::vector<Column>& columns, const Visit& visit) override {
@@ -79,12 +78,11 @@ class PostgresStore::RowAccess final : public StoredRows {
     const auto transact_deletion = [&]() -> Result<std::int64_t> {
       TRY(database_.run(begin_erasing_sql));
       const auto deleted =
-          database_.run(fmt::format("DELETE FROM {} WHERE {} IN (SELECT unnest($1::text[]))",
-                                    database_.quoted_table(table), postgres_fingerprint(database_, columns)),
-                        std::vector{fmt::format("{{{}}}", fmt::join(fingerprints, ","))});
-      TRY(deleted);
+          TAKE(database_.run(fmt::format("DELETE FROM {} WHERE {} IN (SELECT unnest($1::text[]))",
+                                         database_.quoted_table(table), postgres_fingerprint(database_, columns)),
+                             std::vector{fmt::format("{{{}}}", fmt::join(fingerprints, ","))}));
       TRY(database_.run("COMMIT"));
-      return number_in<std::int64_t>(PQcmdTuples(deleted->get()));
+      return number_in<std::int64_t>(PQcmdTuples(deleted.get()));
     };
     auto deleted = transact_deletion();
     if (!deleted) store_.back({});
@@ -116,22 +114,20 @@ class SqliteStore::RowAccess final : public StoredRows {
 
   Result<bool> has_table(const std::string& table) override {
     TRY(store_.connect());
-    const auto definition = store_.version(table);
-    TRY(definition);
-    return !definition->empty();
+    const auto definition = TAKE(store_.version(table));
+    return !definition.empty();
   }
 
   Status scan(const std::string& table, const std::vector<Column>& columns, const Visit& visit) override {
     std::string selected;
     for (const Column& column : columns) selected += sqlite_column(table, column) + ", ";
-    auto query = database_.prepare(
-        fmt::format("SELECT {}{} FROM {}", selected, sqlite_fingerprint(table, columns), sqlite::identifier(table)));
-    TRY(query);
+    auto query = TAKE(database_.prepare(
+        fmt::format("SELECT {}{} FROM {}", selected, sqlite_fingerprint(table, columns), sqlite::identifier(table))));
     std::vector<std::optional<std::string_view>> cells(columns.size() + 1);
     std::vector<std::string> kept(cells.size());
-    auto more = query->step();
-    for (; more && *more; more = query->step()) {
-      for (std::size_t i = 0; i < cells.size(); ++i) cells[i] = sqlite_cell(*query, static_cast<int>(i), kept[i]);
+    auto more = query.step();
+    for (; more && *more; more = query.step()) {
+      for (std::size_t i = 0; i < cells.size(); ++i) cells[i] = sqlite_cell(query, static_cast<int>(i), kept[i]);
       TRY(visit(cells.back().value_or(""), Cells(cells).first(columns.size())));
     }
     TRY(more);
@@ -142,11 +138,11 @@ class SqliteStore::RowAccess final : public StoredRows {
   Result<std::int64_t> erase_rows(const std::string& table, const std::vector<Column>& columns,
                                   std::span<const std::string> fingerprints) override {
     TRY(database_.execute("PRAGMA secure_delete = ON"));
-    auto statement = database_.prepare(fmt::format("DELETE FROM {} WHERE {} IN (SELECT value FROM json_each(?))",
-                                                   sqlite::identifier(table), sqlite_fingerprint(table, columns)));
-    TRY(statement);
+    auto statement =
+        TAKE(database_.prepare(fmt::format("DELETE FROM {} WHERE {} IN (SELECT value FROM json_each(?))",
+                                           sqlite::identifier(table), sqlite_fingerprint(table, columns))));
     const std::string list = fmt::format("[\"{}\"]", fmt::join(fingerprints, "\",\""));
-    TRY(statement->bind(1, list).run());
+    TRY(statement.bind(1, list).run());
     return database_.changes();
   }
 

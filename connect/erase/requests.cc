@@ -81,9 +81,8 @@ Status Requests::locate(const Place& place, std::int64_t offset, Filter& filter)
     const lake::Request& request = erasure.request;
     if (erasure.reach.all_rows || !is_below(request.ends, place, offset) || filter.located.contains(request.id))
       continue;
-    const auto found = ops::erasing::with_reach_in_log(cluster_, place.topic, {request});
-    TRY(found);
-    erasure.reach = found->front().reach;
+    const auto found = TAKE(ops::erasing::with_reach_in_log(cluster_, place.topic, {request}));
+    erasure.reach = found.front().reach;
     filter.located.insert(request.id);
     filter.eraser.reset();
   }

@@ -89,9 +89,8 @@ Status SinkErasures::obey_in_table(Task& task) {
   for (ops::SinkReport& report : task.reports) report.table = table;
   const auto exists = sink_.store->stored_rows()->has_table(table);
   if (!exists || !*exists) return exists ? Status(Ok{}) : exists.error();
-  const auto description = sink_.store->describe(table, {});
-  TRY(description);
-  if (!description->own) {
+  const auto description = TAKE(sink_.store->describe(table, {}));
+  if (!description.own) {
     for (ops::SinkReport& report : task.reports) report.target = ops::SinkReport::Target::owners_table;
     return Ok{};
   }
@@ -104,7 +103,7 @@ Status SinkErasures::obey_in_table(Task& task) {
     report.files_step = sink_.store->stored_rows()->files_step(table);
     report.other_topics = *others;
   }
-  return erase_and_undo(task, *description);
+  return erase_and_undo(task, description);
 }
 
 // The failure of one does not hold up the other.
@@ -148,10 +147,9 @@ Status SinkErasures::erase(Task& task, const Description& description, bool undo
   TableEraser eraser(*sink_.store, erasure, [this] { return !stop_; });
   for (ops::SinkReport& report : task.reports) report.is_busy = eraser.has_work();
   if (eraser.has_work()) static_cast<void>(publish(task));  // The rows must go even if nobody can be told.
-  const auto obeyed = eraser.run();
-  TRY(obeyed);
+  const auto obeyed = TAKE(eraser.run());
   if (undoes && sink_.is_latest) TRY(task.restore(task.reports.front().topic));
-  return note(task, *obeyed, eraser.has_work());
+  return note(task, obeyed, eraser.has_work());
 }
 
 // One partition has the count of rows, so that their sum is right.

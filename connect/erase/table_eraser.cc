@@ -83,21 +83,19 @@ Result<TableEraser::Search> TableEraser::delete_all() {
       return Error{Code::io,
                    fmt::format("table {} keeps rows that the sink deletes; look for a trigger or a rule", table_)};
     tried = std::move(found->fingerprints);
-    const auto deleted = rows_.erase_rows(table_, events_.columns(), std::vector(tried.begin(), tried.end()));
-    TRY(deleted);
-    deleted_ += *deleted;
+    const auto deleted = TAKE(rows_.erase_rows(table_, events_.columns(), std::vector(tried.begin(), tried.end())));
+    deleted_ += deleted;
   }
 }
 
 Result<std::vector<ops::ObeyedRequest>> TableEraser::run() {
-  const auto left = has_work() ? delete_all() : Result<Search>(Search{});
-  TRY(left);
+  const auto left = TAKE(has_work() ? delete_all() : Result<Search>(Search{}));
   if (has_work()) TRY(rows_.drop_deleted_bytes());
   std::vector<ops::ObeyedRequest> obeyed;
   for (const lake::Request& request : requests_) {
     const auto found = by_time_.found().find(request.id);
     const std::int64_t rows = found == by_time_.found().end() ? 0 : std::min(found->second.rows, deleted_);
-    obeyed.push_back({request.id, rows, left->undated, left->shared, events_.lacked_by(request)});
+    obeyed.push_back({request.id, rows, left.undated, left.shared, events_.lacked_by(request)});
   }
   return obeyed;
 }

@@ -75,20 +75,18 @@ std::optional<std::int64_t> ListedFetcher::next_wanted(std::int64_t position) co
 // A seek can wait half a second behind a fetch, which is the time that it takes to read many records.
 Result<Fetched> ListedFetcher::run() {
   constexpr std::int64_t seek_distance = 20'000;
-  const auto ends = reader_.ends(fetch_.place);
-  TRY(ends);
+  const auto ends = TAKE(reader_.ends(fetch_.place));
   std::optional<std::int64_t> position;
-  while (const auto wanted = next_wanted(position.value_or(ends->first))) {
-    if (*wanted >= ends->end) break;
+  while (const auto wanted = next_wanted(position.value_or(ends.first))) {
+    if (*wanted >= ends.end) break;
     if (!position || *wanted - *position > seek_distance) {
       TRY(reader_.read_from({{fetch_.place, *wanted}}));
       position = wanted;
     }
     std::vector<Record> records;
-    const auto reached = read_on(reader_, fetch_.place, *position, fetch_.going_on, records);
-    TRY(reached);
+    const auto reached = TAKE(read_on(reader_, fetch_.place, *position, fetch_.going_on, records));
     for (Record& record : records) take(std::move(record));
-    position = *reached;
+    position = reached;
   }
   std::erase_if(fetched_.records, [&](const Record& record) { return fetched_.superseded.contains(record.offset); });
   return std::move(fetched_);
@@ -117,16 +115,14 @@ Result<Fetched> fetch_listed(LogReader& reader, const Fetch& fetch) { return Lis
 
 Status read_partition(LogReader& reader, const Place& place, std::int64_t end, const std::function<bool()>& going_on,
                       const std::function<Status(std::vector<Record>&)>& take) {
-  const auto ends = reader.ends(place);
-  TRY(ends);
-  TRY(reader.read_from({{place, ends->first}}));
-  for (std::int64_t position = ends->first; position < std::min(end, ends->end);) {
+  const auto ends = TAKE(reader.ends(place));
+  TRY(reader.read_from({{place, ends.first}}));
+  for (std::int64_t position = ends.first; position < std::min(end, ends.end);) {
     std::vector<Record> records;
-    const auto reached = read_on(reader, place, position, going_on, records);
-    TRY(reached);
+    const auto reached = TAKE(read_on(reader, place, position, going_on, records));
     std::erase_if(records, [&](const Record& record) { return record.offset >= end; });
     TRY(take(records));
-    position = *reached;
+    position = reached;
   }
   return Ok{};
 }

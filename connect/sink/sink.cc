@@ -21,13 +21,11 @@ std::int64_t offset_in(const std::string& last_record) { return text::number_in<
 
 // The last record counts as unchanged until check_identity() has read it again.
 Result<refill::LogFacts> facts_for(const Stored& stored, const Ends& ends, LogReader& reader, const Place& place) {
-  const auto epoch = reader.leader_epoch(place);
-  if (!epoch) return epoch.error();
+  const auto epoch = TAKE(reader.leader_epoch(place));
   const std::int64_t checked_in = epoch_in(stored.last_record);
-  const auto fork = checked_in < 0 || checked_in == *epoch ? -1 : reader.went_back_to(place, checked_in);
-  if (!fork) return fork.error();
+  const auto fork = TAKE(checked_in < 0 || checked_in == epoch ? -1 : reader.went_back_to(place, checked_in));
   const bool has_last = offset_in(stored.last_record) >= ends.first;
-  return refill::LogFacts{ends.first, ends.end, *epoch, *fork, has_last ? std::optional(true) : std::nullopt};
+  return refill::LogFacts{ends.first, ends.end, epoch, fork, has_last ? std::optional(true) : std::nullopt};
 }
 
 }  // namespace
@@ -116,40 +114,37 @@ Status Sink::begin() {
   erasures_.restart();
   TRY(store_.connect());
   probed_ = clock_();
-  auto known = store_.offsets();
-  if (!known) return std::move(known).error();
-  recall_replays(*known);
+  auto known = TAKE(store_.offsets());
+  recall_replays(known);
   stored_.clear();
   stopped_.clear();
   unchecked_.clear();
   doubted_.clear();
   std::vector<std::pair<Place, std::int64_t>> from;
-  for (const Place& place : reader_.assigned()) TRY(begin_place(place, *known, from));
+  for (const Place& place : reader_.assigned()) TRY(begin_place(place, known, from));
   return reader_.read_from(from);
 }
 
 Status Sink::begin_place(const Place& place, const std::map<Place, Stored>& known,
                          std::vector<std::pair<Place, std::int64_t>>& from) {
-  const auto ends = reader_.ends(place);
-  if (!ends) return ends.error();
-  if (!known.contains(place)) TRY(store_.begin_at(place, ends->first));
-  Stored stored = known.contains(place) ? known.at(place) : Stored{ends->first};
+  const auto ends = TAKE(reader_.ends(place));
+  if (!known.contains(place)) TRY(store_.begin_at(place, ends.first));
+  Stored stored = known.contains(place) ? known.at(place) : Stored{ends.first};
   stored_[place] = stored.next;
-  auto log = facts_for(stored, *ends, reader_, place);
-  if (!log) return log.error();
-  if (replaced_.contains(place) && replaced_[place] == stored) log->same_record = false;
-  writer_.recall(place, stored.last_record, log->epoch);
-  const auto start = refill::resume({stored.next, offset_in(stored.last_record)}, *log);
+  auto log = TAKE(facts_for(stored, ends, reader_, place));
+  if (replaced_.contains(place) && replaced_[place] == stored) log.same_record = false;
+  writer_.recall(place, stored.last_record, log.epoch);
+  const auto start = refill::resume({stored.next, offset_in(stored.last_record)}, log);
   if (start.kind == refill::Resumption::waits)
     return Error{Code::timeout,
                  fmt::format("{}-{}: a transaction is open since the restore", place.topic, place.partition)};
   if (start.kind == refill::Resumption::replaced) {
-    stop_place(place, ends->end);
+    stop_place(place, ends.end);
     return Ok{};
   }
   if (start.meets_fork)
-    TRY(follow_restore(place, *log, stored));
-  else if (log->fork >= 0)
+    TRY(follow_restore(place, log, stored));
+  else if (log.fork >= 0)
     doubted_.insert(place);
   if (start.missing > 0) {
     TRY(move_to(place, start.next));  // at once, so that they are counted once
@@ -158,7 +153,7 @@ Status Sink::begin_place(const Place& place, const std::map<Place, Stored>& know
         settings_.name, place.topic, place.partition, stored.next, start.next - 1);
   }
   const std::int64_t last = offset_in(stored.last_record);
-  const bool checkable = last >= ends->first && last < start.next;
+  const bool checkable = last >= ends.first && last < start.next;
   if (checkable) unchecked_[place] = stored.last_record;
   from.emplace_back(place, checkable ? last : start.next);
   return Ok{};
@@ -264,9 +259,8 @@ Status Sink::move_to(const Place& place, std::int64_t offset, const std::string&
 
 Status Sink::write() {
   std::erase_if(records_, [this](const Record& record) { return writer_.take_repeat(record); });
-  auto erased = erasures_.covered(records_);
-  TRY(erased);
-  TRY(writer_.write(records_, std::move(*erased)));
+  auto erased = TAKE(erasures_.covered(records_));
+  TRY(writer_.write(records_, std::move(erased)));
   if (clock_() - committed_ < commit_every) return Ok{};
   // Passes fences and transaction markers, which would count as missing records once they expire.
   for (const auto& [place, next] : reader_.positions())

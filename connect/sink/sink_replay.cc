@@ -52,13 +52,12 @@ bool Sink::replays() {
 }
 
 Status Sink::work_on(Replay& replay) {
-  const auto known = store_.offsets();
-  TRY(known);
-  replay_mark_ = stored_at(*known, mark_row()).next;
+  const auto known = TAKE(store_.offsets());
+  replay_mark_ = stored_at(known, mark_row()).next;
   if (replay_mark_ >= replay.id) return Ok{};
   bool is_finished = true;
   for (const auto& [partition, listed] : replay.records) {
-    TRY(work_on_partition(replay, partition, stored_at(*known, progress_row(partition))));
+    TRY(work_on_partition(replay, partition, stored_at(known, progress_row(partition))));
     is_finished = is_finished && replay.fates[partition].size() >= listed.size();
   }
   if (!is_finished) return Ok{};
@@ -109,10 +108,9 @@ Status Sink::replay_part(const Place& place, std::span<const ListedRecord> part,
     ++index;
   }
   std::erase_if(fetched->records, [&](const Record& record) { return !replaying.indexes.contains(record.offset); });
-  auto erased = erasures_.covered(fetched->records);
-  TRY(erased);
-  for (const Record* record : *erased) replaying.fates[replaying.indexes.at(record->offset)] = fate::missing;
-  TRY(writer_.replay(fetched->records, std::move(*erased), replaying));
+  auto erased = TAKE(erasures_.covered(fetched->records));
+  for (const Record* record : erased) replaying.fates[replaying.indexes.at(record->offset)] = fate::missing;
+  TRY(writer_.replay(fetched->records, std::move(erased), replaying));
   fates = replaying.fates;
   return move_to(replaying.row, base + std::ssize(fates), fates);
 }

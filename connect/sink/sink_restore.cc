@@ -78,9 +78,8 @@ Status Sink::read_written(const Place& place, const std::function<Status(std::ve
 Status Sink::find_undone_keys(const Place& place, Keys& keys) {
   return read_written(place, [&](std::vector<Record>& records) -> Status {
     std::erase_if(records, [&](const Record& one) { return !is_replayed(reader_, one); });
-    const auto undone = erasures_.covered(records);
-    TRY(undone);
-    for (const Record* record : *undone)
+    const auto undone = TAKE(erasures_.covered(records));
+    for (const Record* record : undone)
       if (may_be_latest_row(reader_, *record)) keys.emplace(*record->key);
     return Ok{};
   });
@@ -91,10 +90,9 @@ Result<std::vector<ListedRecord>> Sink::find_latest(const Place& place, const Ke
   const auto is_other = [&](const Record& one) { return !one.key || !keys.contains(*one.key); };
   const auto take = [&](std::vector<Record>& records) -> Status {
     std::erase_if(records, is_other);
-    const auto erased = erasures_.covered(records);
-    if (!erased) return erased.error();
+    const auto erased = TAKE(erasures_.covered(records));
     for (const Record& record : records)
-      if (may_be_latest_row(reader_, record) && (!record.value || !erased->contains(&record)))
+      if (may_be_latest_row(reader_, record) && (!record.value || !erased.contains(&record)))
         latest.add(record, writer_.may_have_rejected(place, record.offset));
     return Ok{};
   };
@@ -103,17 +101,15 @@ Result<std::vector<ListedRecord>> Sink::find_latest(const Place& place, const Ke
 }
 
 Status Sink::restore_from(const Place& place, const Keys& keys) {
-  const auto listed = find_latest(place, keys);
-  TRY(listed);
-  for (std::span<const ListedRecord> rest = *listed; !rest.empty();) {
+  const auto listed = TAKE(find_latest(place, keys));
+  for (std::span<const ListedRecord> rest = listed; !rest.empty();) {
     const auto part = rest.first(std::min(fetched_records_max, rest.size()));
     rest = rest.subspan(part.size());
     const auto fetched =
         fetch_listed(reader_, {place, part, stored_.at(place), Replaces::nothing, [this] { return going_on(); }});
     TRY(fetched);
-    auto erased = erasures_.covered(fetched->records);
-    TRY(erased);
-    TRY(writer_.restore(fetched->records, std::move(*erased)));
+    auto erased = TAKE(erasures_.covered(fetched->records));
+    TRY(writer_.restore(fetched->records, std::move(erased)));
   }
   return Ok{};
 }

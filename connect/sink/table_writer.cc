@@ -166,18 +166,16 @@ Status TableWriter::blame(Table& table, Records record, const Outcome& outcome) 
   const Records later =
       Records(table.records).subspan(static_cast<std::size_t>(record.data() - table.records.data()) + 1);
   if (table.credit > 0) {
-    const auto broken = refuses_accepted(table);
-    if (!broken) return broken.error();
-    if (*broken) table.credit = 0;
+    const auto broken = TAKE(refuses_accepted(table));
+    if (broken) table.credit = 0;
   }
   if (table.credit == 0 && outcome.blame == Blame::likely_record && later.size() < 2 && table.doubts < 2) {
     ++table.doubts;
     return refuse(*record.front(), outcome.reason);
   }
   if (table.credit == 0) {
-    const auto accepts = accepts_any(table, later);
-    if (!accepts) return accepts.error();
-    if (!*accepts)
+    const auto accepts = TAKE(accepts_any(table, later));
+    if (!accepts)
       return Error{
           Code::invalid,
           fmt::format(
@@ -278,16 +276,15 @@ Status TableWriter::describe(Table& table) {
   const auto is_from_table = [&](const Record* record) {
     return record->owner && !reader_.header(*record, source_header).empty();
   };
-  auto description = store_.describe(
+  auto description = TAKE(store_.describe(
       table.name,
       {.for_events = settings_.device_time && !settings_.unwrap && std::ranges::none_of(table.records, is_from_table),
-       .for_results = !settings_.latest && !settings_.keeps_history && has_results(table.records)});
-  if (!description) return std::move(description).error();
-  if (description->version != table.description.version) {
+       .for_results = !settings_.latest && !settings_.keeps_history && has_results(table.records)}));
+  if (description.version != table.description.version) {
     table.credit = 0;
     table.fixed_columns = false;
   }
-  table.description = std::move(*description);
+  table.description = std::move(description);
   table.known = true;
   return Ok{};
 }

@@ -64,9 +64,8 @@ bool TableWriter::would_append_results(const Table& table, Records records) cons
 Status TableWriter::add_result_columns(Table& table) {
   const std::vector<Column> missing = missing_result_columns(table.description.columns, store_.rules());
   if (missing.empty() || !store_.rules().add_columns || table.fixed_columns) return Ok{};
-  const auto empty = store_.is_empty(table.name);
-  if (!empty) return empty.error();
-  if (!*empty) return Ok{};
+  const auto empty = TAKE(store_.is_empty(table.name));
+  if (!empty) return Ok{};
   if (const Status added = store_.add_columns(table.name, missing); !added)
     return added.error().code == Code::unsupported ? Status(Ok{}) : added;
   TRY(describe(table));

@@ -9,9 +9,8 @@ namespace edgelog::connect {
 
 // Each worker commits the mark that it knows, and the greatest counts.
 Status WebhookSink::recall_replays() {
-  const auto mark = replays_.mark_in_group();
-  TRY(mark);
-  replay_mark_ = std::max(replay_mark_, *mark);
+  const auto mark = TAKE(replays_.mark_in_group());
+  replay_mark_ = std::max(replay_mark_, mark);
   reader_.set_commit_metadata(mark_metadata(replay_mark_));
   return Ok{};
 }
@@ -57,15 +56,13 @@ Status WebhookSink::work_on(Replay& replay, const Positions& next, const std::at
 
 // Returns the fates. A record that the sink has yet to read is sent in the ordinary way.
 Result<std::string> WebhookSink::replay_part(const Fetch& fetch, const std::atomic<bool>& stop) {
-  auto fetched = fetch_listed(reader_, fetch);
-  TRY(fetched);
-  const auto erased = erasures_.covered(fetched->records);
-  TRY(erased);
-  std::string fates = fetched->fates(fetch.listed, fate::replayed);
+  auto fetched = TAKE(fetch_listed(reader_, fetch));
+  const auto erased = TAKE(erasures_.covered(fetched.records));
+  std::string fates = fetched.fates(fetch.listed, fate::replayed);
   std::map<std::int64_t, char> others;
   records_.clear();
-  for (Record& record : fetched->records) {
-    if (erased->contains(&record))
+  for (Record& record : fetched.records) {
+    if (erased.contains(&record))
       others[record.offset] = fate::missing;
     else if (is_old_alarm(record))
       others[record.offset] = fate::muted;

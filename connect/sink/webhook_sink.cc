@@ -95,9 +95,8 @@ void WebhookSink::step(const std::atomic<bool>& stop) {
 }
 
 Status WebhookSink::deliver_unless_erased(const std::atomic<bool>& stop) {
-  const auto erased = erasures_.covered(records_);
-  TRY(erased);
-  std::erase_if(records_, [&](const Record& record) { return erased->contains(&record); });
+  const auto erased = TAKE(erasures_.covered(records_));
+  std::erase_if(records_, [&](const Record& record) { return erased.contains(&record); });
   return deliver_records(stop);
 }
 
@@ -119,21 +118,18 @@ Status WebhookSink::begin() {
   outages_ = reader_.outages();
   erasures_.restart();
   TRY(recall_replays());
-  auto committed = reader_.committed();
-  if (!committed) return std::move(committed).error();
+  auto committed = TAKE(reader_.committed());
   next_.clear();
   for (const Place& place : reader_.assigned()) {
-    const auto ends = reader_.ends(place);
-    if (!ends) return ends.error();
-    const auto fork = reader_.went_back_to(place, 0);
-    if (!fork) return fork.error();
-    reused_from_[place] = *fork < 0 ? INT64_MAX : *fork;
-    const std::int64_t next = committed->try_emplace(place, ends->first).first->second;
-    const auto start = refill::resume({next}, {ends->first, ends->end});  // A restore has lowered the group's offsets.
+    const auto ends = TAKE(reader_.ends(place));
+    const auto fork = TAKE(reader_.went_back_to(place, 0));
+    reused_from_[place] = fork < 0 ? INT64_MAX : fork;
+    const std::int64_t next = committed.try_emplace(place, ends.first).first->second;
+    const auto start = refill::resume({next}, {ends.first, ends.end});  // A restore has lowered the group's offsets.
     if (start.kind == refill::Resumption::replaced)
       LOG(warning,
           "{}: {}-{} ends at offset {}, before the committed {}: was the topic deleted? Reading it from its start",
-          name_, place.topic, place.partition, ends->end, next);
+          name_, place.topic, place.partition, ends.end, next);
     if (start.missing > 0) report_.missing.add(static_cast<std::uint64_t>(start.missing));
     next_[place] = start.next;
   }
@@ -155,16 +151,14 @@ Result<std::string> WebhookSink::idempotency_key(const Record& record) {
   const refill::FormerPlace& first = former.front();
   if (std::min(first.offset, record.offset) < reused_from) return dated(record.offset);
   if (first.epoch >= restored_epoch_min) return dated(first.offset);
-  const auto fork = reader_.went_back_to(place, first.epoch);
-  if (!fork) return fork.error();
-  return *fork == reused_from ? plain(first.offset) : dated(first.offset);
+  const auto fork = TAKE(reader_.went_back_to(place, first.epoch));
+  return fork == reused_from ? plain(first.offset) : dated(first.offset);
 }
 
 Status WebhookSink::deliver(const Record& record) {
   const Place& place = reader_.place(record.place);
-  const auto key = idempotency_key(record);
-  if (!key) return key.error();
-  std::vector<Header> headers{{"Idempotency-Key", *key}, {"X-Kafka-Timestamp", std::to_string(record.at_ms)}};
+  const auto key = TAKE(idempotency_key(record));
+  std::vector<Header> headers{{"Idempotency-Key", key}, {"X-Kafka-Timestamp", std::to_string(record.at_ms)}};
   add_event_headers(reader_, record, headers);
   if (const auto result = window_result_of(reader_, record)) {
     headers.emplace_back("X-Edgelog-Query", header_value(result->query.substr(0, 256)));

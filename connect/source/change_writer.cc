@@ -32,9 +32,8 @@ Status ChangeWriter::complete(Change& change) {
                                             "IDENTITY FULL makes PostgreSQL log it",
                                             fmt::join(change.unchanged, "\", \""))};
   TRY(splice(*change.json, (*previous)->json, &change.unchanged));
-  const auto generated = log_.generated(change);
-  if (!generated) return generated.error();
-  return *generated == "{}" ? Ok{} : splice(*change.json, *generated, nullptr);
+  const auto generated = TAKE(log_.generated(change));
+  return generated == "{}" ? Ok{} : splice(*change.json, generated, nullptr);
 }
 
 Status ChangeWriter::splice(std::string& json, std::string_view from, const std::vector<std::string>* names) {
@@ -70,9 +69,8 @@ Status ChangeWriter::leave(const Change& change) {
 Status ChangeWriter::arrive(Change& change) {
   const std::string& key = *change.key;
   if (change.shared_key && change.old_key != change.key) {
-    const auto other = cache_->get(key);
-    if (!other) return other.error();
-    if (*other) {
+    const auto other = TAKE(cache_->get(key));
+    if (other) {
       TRY(log_.demand_comparison());
       TRY(log_.add_unsure(key));
     }

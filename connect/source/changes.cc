@@ -49,30 +49,27 @@ Status Changes::follow() {
 }
 
 Status Changes::open() {
-  const auto last = last_position();
-  if (!last) return last.error();
+  const auto last = TAKE(last_position());
   report_.state("starting", "opening the replication slot; a new one waits for all open transactions");
-  const auto opened = log_.open(ordered_ ? *last : "");
-  if (!opened) return opened.error();
-  position_ = opened->position;
-  if (opened->lost) {
+  const auto opened = TAKE(log_.open(ordered_ ? last : ""));
+  position_ = opened.position;
+  if (opened.lost) {
     note_ =
         "the replication slot was lost or the database restored: the topic is equal to the table again, but misses "
         "what happened in between";
     report_.missing.add();
     LOG(warning, "{}: {}", name_, note_);
   }
-  TRY(check_topic(*last));
+  TRY(check_topic(last));
   // The topic may be new, or may now take rows that were too large.
-  return last->empty() || !log_.unsure().empty() ? log_.demand_comparison() : Ok{};
+  return last.empty() || !log_.unsure().empty() ? log_.demand_comparison() : Ok{};
 }
 
 // The slot has forgotten what the log once acknowledged. A restored log lacks it, and so does this log if a worker of
 // another one has read the slot meanwhile.
 Status Changes::check_topic(const std::string& last) {
-  const auto ends = reader_.ends({topic_, 0});
-  if (!ends) return ends.error();
-  topic_end_ = ends->end;
+  const auto ends = TAKE(reader_.ends({topic_, 0}));
+  topic_end_ = ends.end;
   const TopicMark& mark = log_.topic_mark();
   if (last >= mark.position && topic_end_ >= mark.end) return Ok{};
   // Compaction can remove our last records too, but does not move the end. After a change of the settings, the mark
@@ -104,12 +101,11 @@ Result<std::string> Changes::last_position() {
 
 Status Changes::step() {
   if (stop_) return Error{Code::closed, "stopping"};
-  auto changes = log_.poll(milliseconds(100));
-  if (!changes) return std::move(changes).error();
-  if (writer_.cache() == nullptr && std::any_of(changes->begin(), changes->end(), ChangeWriter::needs_cache))
+  auto changes = TAKE(log_.poll(milliseconds(100)));
+  if (writer_.cache() == nullptr && std::any_of(changes.begin(), changes.end(), ChangeWriter::needs_cache))
     TRY(load_cache());
-  if (!changes->empty()) position_ = changes->back().position;
-  for (Change& change : *changes) TRY(writer_.write(std::move(change)));
+  if (!changes.empty()) position_ = changes.back().position;
+  for (Change& change : changes) TRY(writer_.write(std::move(change)));
   TRY(outbox_.flush());
   TRY(log_.confirm());
   if (!blocked_.empty()) return scan_.progress("waiting", blocked_);
@@ -176,18 +172,16 @@ Status Changes::watch_topic() {
   reader_.poll(1'000, 1, Duration{}, none);  // serves the client's callbacks
   const auto places = reader_.partitions(topic_);
   if (!places) return places.error();
-  const auto ends = reader_.ends({topic_, 0});
-  if (!ends) return ends.error();
-  if (ends->end < std::exchange(topic_end_, ends->end)) return log_.distrust_topic();
+  const auto ends = TAKE(reader_.ends({topic_, 0}));
+  if (ends.end < std::exchange(topic_end_, ends.end)) return log_.distrust_topic();
   return clock_() >= next_mark_ ? mark_topic() : Ok{};
 }
 
 // Seldom, because to PostgreSQL this is DDL: it fires event triggers and may be logged.
 Status Changes::mark_topic() {
   if (outbox_.position().empty()) return Ok{};
-  const auto ends = reader_.ends({topic_, 0});
-  if (!ends) return ends.error();
-  const TopicMark mark{outbox_.position(), ends->end};
+  const auto ends = TAKE(reader_.ends({topic_, 0}));
+  const TopicMark mark{outbox_.position(), ends.end};
   if (mark == log_.topic_mark()) return Ok{};
   next_mark_ = clock_() + seconds(600);
   return log_.set_topic_mark(mark);

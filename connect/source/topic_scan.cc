@@ -9,13 +9,11 @@ namespace edgelog::connect {
 
 Status TopicScan::begin(std::optional<std::int64_t> tail) {
   generation_ = reader_.generation();
-  const auto places = reader_.partitions(topic_);
-  if (!places) return places.error();
+  const auto places = TAKE(reader_.partitions(topic_));
   std::vector<std::pair<Place, std::int64_t>> from;
-  for (const Place& place : *places) {
-    const auto ends = reader_.ends(place);
-    if (!ends) return ends.error();
-    from.emplace_back(place, tail ? std::max(ends->first, ends->end - *tail) : ends->first);
+  for (const Place& place : places) {
+    const auto ends = TAKE(reader_.ends(place));
+    from.emplace_back(place, tail ? std::max(ends.first, ends.end - *tail) : ends.first);
   }
   return reader_.read_from(from);
 }
@@ -28,12 +26,11 @@ Status TopicScan::progress(const std::string& state, const std::string& what) {
 
 Status TopicScan::catch_up(const Take& take, bool wait_forever) {
   constexpr int turns_per_report = 20;
-  const auto ends = reader_.high_watermarks();
-  if (!ends) return ends.error();
+  const auto ends = TAKE(reader_.high_watermarks());
   const auto behind = [&](const auto& end) { return reader_.positions().at(end.first) < end.second; };
   Positions reported = reader_.positions();
   for (int turns = 1, stalls = 0; generation_ == reader_.generation(); ++turns) {
-    if (std::none_of(ends->begin(), ends->end(), behind)) return Ok{};
+    if (std::none_of(ends.begin(), ends.end(), behind)) return Ok{};
     std::vector<Record> records;
     reader_.poll(10'000, 8 << 20, milliseconds(100), records);
     for (const Record& record : records) TRY(take(record));

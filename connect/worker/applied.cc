@@ -47,19 +47,17 @@ std::string connection_version(const std::string& path) {
 
 // A connection that this machine lacks is taken for PostgreSQL, which allows every key.
 Status check_connectors(const std::string& file, const std::string& connections) {
-  const auto document = config::Document::from_file(file);
-  TRY(document);
+  const auto document = TAKE(config::Document::from_file(file));
   ConnectConfig config;
-  for (const pipeline::ConnectorText& connector : pipeline::connectors_in(*document)) {
+  for (const pipeline::ConnectorText& connector : pipeline::connectors_in(document)) {
     const std::string path = pipeline::connection_path(connections, connector.connection);
-    const auto connection = !connections.empty() && io::file_exists(path)
-                                ? config::Document::from_file(path)
-                                : config::Document::from_text(R"(database = "postgresql://host/database")", path);
-    TRY(connection);
-    read_connector(connector.kind, connector.name, connector.table, connection->root(), config);
-    TRY(connection->finish());
+    const auto connection = TAKE(!connections.empty() && io::file_exists(path)
+                                     ? config::Document::from_file(path)
+                                     : config::Document::from_text(R"(database = "postgresql://host/database")", path));
+    read_connector(connector.kind, connector.name, connector.table, connection.root(), config);
+    TRY(connection.finish());
   }
-  return document->finish();
+  return document.finish();
 }
 
 }  // namespace

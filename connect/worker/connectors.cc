@@ -38,9 +38,8 @@ Status as_member(const KafkaSettings& kafka, const std::string& kind, const std:
   for (bool dynamic = id.text().empty();; dynamic = true) {
     KafkaSettings settings = kafka;
     if (!dynamic) settings.properties.insert(settings.properties.begin(), {"group.instance.id", id.text()});
-    const auto reader = KafkaReader::open(settings, group, topics);
-    if (!reader) return reader.error();
-    auto status = work(**reader);
+    const auto reader = TAKE(KafkaReader::open(settings, group, topics));
+    auto status = work(*reader);
     if (status || status.error().code != Code::locked || dynamic) return status;
     LOG(info, "{}: {}; joining without a group.instance.id", name, status.error().what);
   }
@@ -76,9 +75,8 @@ std::unique_ptr<Replays> make_replays(const KafkaSettings& kafka, const SinkConf
 
 Status run_sink(const KafkaSettings& kafka, const SinkConfig& config, Report& report, const std::atomic<bool>& stop) {
   TRY(reach_target(config, stop));
-  auto writer = KafkaWriter::open(kafka);
-  if (!writer) return std::move(writer).error();
-  DeadLetters dead_letters(**writer, config.name);
+  auto writer = TAKE(KafkaWriter::open(kafka));
+  DeadLetters dead_letters(*writer, config.name);
   return as_member(kafka, "sink", config.name, "connect-" + config.name, config.topics, [&](KafkaReader& reader) {
     const auto store = config.webhook.empty() ? make_store(config) : nullptr;
     const auto erasures = make_erasures(kafka, config, store.get(), reader, stop);
@@ -100,18 +98,16 @@ Status follow_changes(KafkaSettings kafka, const SourceConfig& config, Report& r
     report.state(code == Code::exists ? "standby" : "waiting", reason);
     worker::wait_for(changes_settings(config).inspect_every, stop);
   }
-  auto writer = KafkaWriter::open(kafka, Outbox::writer_properties());
-  if (!writer) return std::move(writer).error();
+  auto writer = TAKE(KafkaWriter::open(kafka, Outbox::writer_properties()));
   FirstCopy first_copy(kafka, config);
   first_copy.begin();
-  SourceTopic topic(**writer, kafka, config, report);
+  SourceTopic topic(*writer, kafka, config, report);
   if (const auto status = topic.prepare(); !status) return Error{Code::io, status.error().what};
   // This reader never waits for new records, and its other requests queue behind a fetch.
   kafka.properties.emplace_back("fetch.wait.max.ms", "20");
-  auto reader = KafkaReader::open_alone(kafka);
-  if (!reader) return std::move(reader).error();
+  auto reader = TAKE(KafkaReader::open_alone(kafka));
   SqliteCache cache;
-  Changes changes(config.name, config.topic, **reader, **writer, log, cache, report, io::boottime_now, stop);
+  Changes changes(config.name, config.topic, *reader, *writer, log, cache, report, io::boottime_now, stop);
   changes.on_copied = [&] { first_copy.complete(); };
   return changes.run();
 }
@@ -130,16 +126,15 @@ Status run_changes(const KafkaSettings& kafka, const SourceConfig& config, Repor
 Status run_source(const KafkaSettings& kafka, const SourceConfig& config, Report& report,
                   const std::atomic<bool>& stop) {
   if (config.changes) return run_changes(kafka, config, report, stop);
-  auto writer = KafkaWriter::open(kafka, Outbox::writer_properties());
-  if (!writer) return std::move(writer).error();
+  auto writer = TAKE(KafkaWriter::open(kafka, Outbox::writer_properties()));
   FirstCopy first_copy(kafka, config);
   first_copy.begin();
-  SourceTopic topic(**writer, kafka, config, report);
+  SourceTopic topic(*writer, kafka, config, report);
   TRY(topic.prepare());
   const auto table = make_table(config, report.retained_wal);
   TRY(reach_table(*table));
   const auto compare = [&](LogReader& reader) {
-    Source source({config.name, config.topic, config.every}, reader, **writer, *table, report, io::boottime_now, stop);
+    Source source({config.name, config.topic, config.every}, reader, *writer, *table, report, io::boottime_now, stop);
     source.on_copied = [&] { first_copy.complete(); };
     return source.run();
   };

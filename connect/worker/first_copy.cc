@@ -21,25 +21,22 @@ Result<bool> FirstCopy::is_topic_empty(ops::Cluster& cluster) const {
   TRY(cluster.refresh(config_.topic));
   if (const auto topic = cluster.topic(config_.topic); !topic)
     return topic.error().code == Code::not_found ? Result<bool>(true) : Result<bool>(topic.error());
-  const auto ends = ops::offsets_at(cluster, config_.topic, ops::at_end);
-  TRY(ends);
-  return std::ranges::all_of(*ends, [](std::int64_t end) { return end == 0; });
+  const auto ends = TAKE(ops::offsets_at(cluster, config_.topic, ops::at_end));
+  return std::ranges::all_of(ends, [](std::int64_t end) { return end == 0; });
 }
 
 // While the topic is empty, any worker that starts marks it as incomplete again. So the mark is renewed until it is
 // not.
 Status FirstCopy::write(bool is_complete) {
-  const auto login = ops::worker_login(kafka_.brokers, kafka_.properties);
-  TRY(login);
-  ops::Cluster cluster(*login);
-  const auto is_empty = is_topic_empty(cluster);
-  TRY(is_empty);
-  if (!is_complete && !*is_empty) return Ok{};
+  const auto login = TAKE(ops::worker_login(kafka_.brokers, kafka_.properties));
+  ops::Cluster cluster(login);
+  const auto is_empty = TAKE(is_topic_empty(cluster));
+  if (!is_complete && !is_empty) return Ok{};
   TRY(cluster.refresh(text::copy_mark_topic));
   const std::string mark =
       json::Builder().integer("v", 1).text("source", config_.name).boolean("complete", is_complete).json();
   TRY(ops::put_worker_record(cluster, text::copy_mark_prefix + config_.topic, mark));
-  if (!*is_empty) next_write_ = never;
+  if (!is_empty) next_write_ = never;
   return Ok{};
 }
 

@@ -46,10 +46,9 @@ Status SinkReplays::report(const Replay& replay) {
 Result<std::int64_t> SinkReplays::mark_in_group() {
   ops::Cluster cluster(login_);
   TRY(cluster.retrying([&cluster] { return cluster.refresh(); }));
-  const auto stored = ops::read_offset_metadata(cluster, "connect-" + reader_.name);
-  TRY(stored);
+  const auto stored = TAKE(ops::read_offset_metadata(cluster, "connect-" + reader_.name));
   std::int64_t mark = 0;
-  for (const auto& [topic, metadata] : *stored)
+  for (const auto& [topic, metadata] : stored)
     if (metadata.starts_with(mark_metadata_prefix))
       mark = std::max(mark, text::number_in<std::int64_t>(metadata.substr(mark_metadata_prefix.size())));
   return mark;

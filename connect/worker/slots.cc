@@ -27,9 +27,8 @@ Status write_slot_note(const std::string& folder, const SourceConfig& source) {
 
 Status remove_noted_slot(const std::string& name, const std::string& path, Report& report,
                          const std::atomic<bool>& stop) {
-  const auto note = config::Document::from_file(path);
-  TRY(note);
-  const config::Table root = note->root();
+  const auto note = TAKE(config::Document::from_file(path));
+  const config::Table root = note.root();
   const SourceConfig source{name, {root.text("database", ""), root.text("password_file", "")}, root.text("table", "")};
   for (auto dropped = drop_slot(source); !dropped; dropped = drop_slot(source)) {
     report.state("waiting",

@@ -26,9 +26,8 @@ class TrialReader : public LogReader {
   Status read_from(const std::vector<std::pair<Place, std::int64_t>>&) override {
     std::vector<std::pair<Place, std::int64_t>> last;
     for (const Place& place : places_) {
-      const auto ends = log_.ends(place);
-      if (!ends) return ends.error();
-      last.emplace_back(place, std::max(ends->first, ends->end - records));
+      const auto ends = TAKE(log_.ends(place));
+      last.emplace_back(place, std::max(ends.first, ends.end - records));
     }
     return log_.read_from(last);
   }

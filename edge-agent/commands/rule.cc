@@ -125,10 +125,9 @@ Result<Publication> admit(std::span<const Rule> rules, std::string_view topic, s
   });
   if (rule == rules.end())
     return refusal(fmt::format("no [[command]] table of the site names the device {} for {}", excerpt(device), topic));
-  auto payload = payload_for(*rule, device, value);
-  TRY(payload);
+  auto payload = TAKE(payload_for(*rule, device, value));
   Publication publication{
-      &*rule, with_device(rule->publish, device), std::move(*payload), {}, with_device(rule->online, device)};
+      &*rule, with_device(rule->publish, device), std::move(payload), {}, with_device(rule->online, device)};
   for (const std::string& login : rule->logins) publication.logins.push_back(with_device(login, device));
   return publication;
 }

@@ -14,9 +14,8 @@ namespace {
 Result<enrol::Key> read_authority(const AgentConfig& own) {
   const std::string& path = own.manage.ca_file.empty() ? own.uplink_tls.ca_file : own.manage.ca_file;
   if (path.empty()) return Error{Code::invalid, "it has no CA; enrol it, or set manage.ca_file"};
-  const auto pem = io::read_file(path);
-  TRY(pem);
-  const auto certificate = enrol::Certificate::from_pem(*pem);
+  const auto pem = TAKE(io::read_file(path));
+  const auto certificate = enrol::Certificate::from_pem(pem);
   if (!certificate) return Error{Code::invalid, path + ": expected a certificate in PEM format"};
   return certificate->key();
 }

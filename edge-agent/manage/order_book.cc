@@ -29,9 +29,8 @@ OrderBook::OrderBook(Files files, const std::string& agent) : files_(std::move(f
 
 // A line of JSON, and then the order as it came.
 Result<OrderBook::Entry> OrderBook::read(const std::string& name, const std::string& agent) const {
-  const auto file = files_.read(name);
-  TRY(file);
-  std::string_view rest = *file;
+  const auto file = TAKE(files_.read(name));
+  std::string_view rest = file;
   const auto head = json::Object::parse(text::take_until(rest, '\n'));
   auto order = fleet::decode_order(enrol::unverified_document(rest));
   if (!head || head->integer("v") != 1 || !order || head->text("hash") != fleet::short_hash(rest))

@@ -127,9 +127,8 @@ std::string Orders::dropped_topics(const Plan& next) {
 }
 
 Result<Orders::Checked> Orders::check(const fleet::Bundle& bundle, bool allow_loss) {
-  auto plan = make_plan(own_, running_, bundle);
-  TRY(plan);
-  Checked checked{std::move(*plan)};
+  auto plan = TAKE(make_plan(own_, running_, bundle));
+  Checked checked{std::move(plan)};
   checked.loss = dropped_topics(checked.plan);
   for (const InputConfig& input : checked.plan.inputs) {
     const Intake* const intake = ports_->inputs.intake(input.name);

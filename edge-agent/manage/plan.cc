@@ -125,12 +125,11 @@ Status check_secrets(const Mapping& own, const Mapping& next) {
 Status change_input(InputConfig& input, const fleet::BundleInput& wish, const fleet::Bundle& bundle, bool is_new) {
   if (wish.time_zone) input.time_zone = *wish.time_zone;
   if (wish.mapping) {
-    auto mapping = mapping_for(input, bundle, *wish.mapping);
-    TRY(mapping);
+    auto mapping = TAKE(mapping_for(input, bundle, *wish.mapping));
     const bool ships = !fleet::is_mapping_file(*wish.mapping);
-    TRY(check_source(input.mapping, *mapping, ships, is_new));
-    if (!ships) TRY(check_secrets(input.mapping, *mapping));
-    input.mapping = std::move(*mapping);
+    TRY(check_source(input.mapping, mapping, ships, is_new));
+    if (!ships) TRY(check_secrets(input.mapping, mapping));
+    input.mapping = std::move(mapping);
     input.mapping_source = ships ? *wish.mapping : fleet::short_hash(bundle.files.at(*wish.mapping));
   }
   if (wish.time_zone && !(input.mapping.time.zone = TimeZone::load(*wish.time_zone)))
@@ -197,13 +196,12 @@ class Planner {
       return change_input(*own, wish, bundle_, false);
     }
     if (plan_.inputs.size() >= inputs_max) return refusal("a site has at most {} inputs", inputs_max);
-    auto added = new_subscriber(own_, wish);
-    TRY(added);
+    auto added = TAKE(new_subscriber(own_, wish));
     const auto before = std::ranges::find(running_.inputs, wish.name, &InputConfig::name);
-    if (before != running_.inputs.end() && !share_a_server(*added, *before))
+    if (before != running_.inputs.end() && !share_a_server(added, *before))
       return refusal("it reads {}:{}, where messages may wait; give the new one another name", before->host,
                      before->port);
-    return change_input(plan_.inputs.emplace_back(std::move(*added)), wish, bundle_, true);
+    return change_input(plan_.inputs.emplace_back(std::move(added)), wish, bundle_, true);
   }
 
   Status check_input(const std::string& name) const {
@@ -273,9 +271,8 @@ std::uint64_t testing_messages(const Plan& running, const Plan& next, const Mess
 }
 
 Result<Plan> make_plan(const AgentConfig& own, const Plan& running, const fleet::Bundle& bundle) {
-  const auto settings = fleet::read_bundle(bundle, bundle.name);
-  TRY(settings);
-  return Planner(own, running, bundle).make(*settings);
+  const auto settings = TAKE(fleet::read_bundle(bundle, bundle.name));
+  return Planner(own, running, bundle).make(settings);
 }
 
 }  // namespace edgelog::agent

@@ -18,9 +18,8 @@ inline Result<Mapping> read_bundle_mapping(const fleet::Bundle& bundle, const st
   if (!fleet::is_mapping_file(name))
     return Error{Code::invalid,
                  fmt::format("no mapping \"{}\" ships; expected {}, or a .toml file", name, shipped_mapping_names())};
-  const auto document = fleet::open_mapping_file(bundle, name, folder);
-  TRY(document);
-  return read_mapping(*document, find_shipped_mapping);
+  const auto document = TAKE(fleet::open_mapping_file(bundle, name, folder));
+  return read_mapping(document, find_shipped_mapping);
 }
 
 }  // namespace edgelog::agent

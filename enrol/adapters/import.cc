@@ -19,9 +19,8 @@ void add_authority(Form& files, const Authority& authority) {
 // Nothing if the file is absent.
 Result<std::optional<Certificate>> certificate_in(const std::string& path) {
   if (!io::file_exists(path)) return std::optional<Certificate>();
-  const auto text = io::read_file(path);
-  TRY(text);
-  auto certificate = Certificate::from_pem(*text);
+  const auto text = TAKE(io::read_file(path));
+  auto certificate = Certificate::from_pem(text);
   if (!certificate) return Error{Code::invalid, path + ": expected a certificate in PEM format"};
   return certificate;
 }
@@ -32,10 +31,9 @@ Result<Authority> import_authority(const std::string& folder) {
     return Error{Code::invalid, folder +
                                     " has ca.pem but no ca.key: import on the server that has the CA's key, and "
                                     "let this one join it"};
-  const auto key = io::read_file(folder + "/ca.key"), certificate = io::read_file(folder + "/ca.pem");
-  TRY(key);
+  const auto key = TAKE(io::read_file(folder + "/ca.key"), certificate = io::read_file(folder + "/ca.pem"));
   TRY(certificate);
-  const auto authority = Authority::from_pem(*key, *certificate);
+  const auto authority = Authority::from_pem(key, *certificate);
   if (!authority) return Error{Code::invalid, fmt::format("{}: {}", folder, authority.error().what)};
   return authority->with_unlimited_dates();
 }
@@ -44,9 +42,8 @@ Status import_sites(const std::string& folder, const std::string& passwd, std::v
   for (const std::string& line : text::split(passwd, '\n')) {
     const std::string name = line.substr(0, line.find(':'));
     if (!check_site_name(name)) continue;
-    const auto certificate = certificate_in(fmt::format("{}/{}.pem", folder, name));
-    TRY(certificate);
-    facts.push_back(Register::imported(name, certificate->has_value() ? (*certificate)->serial() : ""));
+    const auto certificate = TAKE(certificate_in(fmt::format("{}/{}.pem", folder, name)));
+    facts.push_back(Register::imported(name, certificate.has_value() ? certificate->serial() : ""));
   }
   return Ok{};
 }
@@ -54,9 +51,8 @@ Status import_sites(const std::string& folder, const std::string& passwd, std::v
 // The database of `openssl ca`: status, expiry, time of revocation, serial number, and more, separated by tabs.
 Status import_revocations(const std::string& path, std::vector<Fact>& facts) {
   if (!io::file_exists(path)) return Ok{};
-  const auto text = io::read_file(path);
-  TRY(text);
-  for (const std::string& line : text::split(*text, '\n')) {
+  const auto text = TAKE(io::read_file(path));
+  for (const std::string& line : text::split(text, '\n')) {
     const std::vector<std::string> columns = text::split(line, '\t');
     if (columns.size() < 4 || columns[0] != "R") continue;
     facts.push_back(Register::blocked(text::lower_case(columns[3])));
@@ -81,25 +77,21 @@ Origin new_server_credentials() {
 }
 
 Result<Origin> import_origin(const std::string& folder) {
-  const auto conf = io::read_file(folder + "/mosquitto.conf"), acl = io::read_file(folder + "/acl");
-  TRY(conf);
-  const auto authority = import_authority(folder);
-  TRY(authority);
+  const auto conf = TAKE(io::read_file(folder + "/mosquitto.conf"), acl = io::read_file(folder + "/acl"));
+  const auto authority = TAKE(import_authority(folder));
   TRY(acl);
   TRY(checked_rules(*acl, folder + "/acl"));
-  Origin origin{.files = {{"acl", imported_rules(*acl)}}, .conf = *conf};
-  add_authority(origin.files, *authority);
+  Origin origin{.files = {{"acl", imported_rules(*acl)}}, .conf = conf};
+  add_authority(origin.files, authority);
   for (const char* file : {"passwd", "gateway.password", "monitor.password"}) {
-    auto text = io::read_file(folder + "/" + file);
-    TRY(text);
-    origin.files.add(file, std::move(*text));
+    auto text = TAKE(io::read_file(folder + "/" + file));
+    origin.files.add(file, std::move(text));
   }
   TRY(checked_passwords(origin.files.text("passwd"), folder + "/passwd"));
   TRY(import_sites(folder, origin.files.text("passwd"), origin.facts));
   TRY(import_revocations(folder + "/revoked.txt", origin.facts));
-  const auto server = certificate_in(folder + "/server.pem");
-  TRY(server);
-  if (server->has_value()) origin.hosts = (*server)->hosts();
+  const auto server = TAKE(certificate_in(folder + "/server.pem"));
+  if (server.has_value()) origin.hosts = server->hosts();
   return origin;
 }
 

@@ -36,12 +36,11 @@ Status Peer::pull() {
   for (;;) {
     Form request{{"run", run_}, {"from", std::to_string(next_)}};
     request.add("fact", own);
-    const auto answer = call(home_.service_at(address_), "/v1/sync", request, home_.server_token());
-    TRY(answer);
-    if (const std::vector<Fact> facts = answer->texts("fact"); !facts.empty()) TRY(home_.learn(facts));
-    run_ = answer->text("run");
-    next_ = answer->number("next");
-    if (answer->number("left") == 0) return Ok{};
+    const auto answer = TAKE(call(home_.service_at(address_), "/v1/sync", request, home_.server_token()));
+    if (const std::vector<Fact> facts = answer.texts("fact"); !facts.empty()) TRY(home_.learn(facts));
+    run_ = answer.text("run");
+    next_ = answer.number("next");
+    if (answer.number("left") == 0) return Ok{};
   }
 }
 

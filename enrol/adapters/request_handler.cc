@@ -47,8 +47,7 @@ Result<Form> RequestHandler::enrol(const Form& request) {
   const auto key = Key::from_public_pem(request.text("key"));
   if (!key || !key->is_p256())
     return Error{Code::invalid, "key: expected a public key on the curve P-256, in PEM format"};
-  const auto now = trusted_now();
-  TRY(now);
+  const auto now = TAKE(trusted_now());
   const Claim claim{.serial = serial_of(request.text("secret")),
                     .key = text::hex(key->fingerprint()),
                     .server = home_.address(),
@@ -56,9 +55,8 @@ Result<Form> RequestHandler::enrol(const Form& request) {
   std::string name, site;
   std::vector<Server> servers;
   const Status done = home_.locked([&](const Register& known) -> Status {
-    const auto fact = known.enrol(claim, *now);
-    TRY(fact);
-    TRY(home_.append({*fact}));
+    const auto fact = TAKE(known.enrol(claim, now));
+    TRY(home_.append({fact}));
     name = known.name_of(claim.serial);
     servers = known.servers();
     const Site& enrolled = known.sites().at(name);
@@ -68,7 +66,7 @@ Result<Form> RequestHandler::enrol(const Form& request) {
   });
   TRY(done);
   LOG(info, "enrolled {}", name);
-  Form answer = welcome(home_.authority().issue({name, *key, *now + lifetime_, claim.serial}), servers);
+  Form answer = welcome(home_.authority().issue({name, *key, now + lifetime_, claim.serial}), servers);
   answer.add("site", site);
   return answer;
 }
@@ -81,8 +79,7 @@ Result<Form> RequestHandler::renew(const Form& request) {
   const bool is_current = has_signed(authority.key());
   if (!is_current && std::ranges::none_of(authority.former_keys(), has_signed))
     return Error{Code::invalid, "expected a site's certificate that this installation's CA signed; enrol again"};
-  const auto now = trusted_now();
-  TRY(now);
+  const auto now = TAKE(trusted_now());
   const Claim shown{old->serial(), text::hex(old->key().fingerprint())};
   const std::string trusts = stated_trust(request, old->key(), authority);
   std::vector<Server> servers;
@@ -91,14 +88,14 @@ Result<Form> RequestHandler::renew(const Form& request) {
     TRY(known.may_renew(old->name(), old->serial()));
     if (!is_current && known.registered(old->name(), shown) == nullptr)  // R7
       return Error{Code::not_found, "the CA was replaced, and this server does not know the site's key; enrol again"};
-    if (const auto missing = known.missing_enrolment(old->name(), shown, *now)) TRY(home_.append({*missing}));
-    const auto changed = known.changed_trust(old->name(), shown, trusts, *now);
+    if (const auto missing = known.missing_enrolment(old->name(), shown, now)) TRY(home_.append({*missing}));
+    const auto changed = known.changed_trust(old->name(), shown, trusts, now);
     return changed ? home_.append({*changed}) : Ok{};
   });
   TRY(done);
-  const std::int64_t left_ms = old->expires().value() - now->value(), third_ms = to_millis(lifetime_) / 3;
+  const std::int64_t left_ms = old->expires().value() - now.value(), third_ms = to_millis(lifetime_) / 3;
   if (is_current && left_ms > 2 * third_ms && left_ms < 4 * third_ms) return welcome(*old, servers);
-  return welcome(authority.issue({old->name(), old->key(), *now + lifetime_, old->serial()}), servers);
+  return welcome(authority.issue({old->name(), old->key(), now + lifetime_, old->serial()}), servers);
 }
 
 // The first claim is stored, so that only the same machine can ask again after a lost answer.
@@ -107,9 +104,8 @@ Result<Form> RequestHandler::join(const Form& request) {
   Form answer;
   const Status done = home_.locked([&](const Register&) -> Status {
     if (!io::file_exists(path)) return Error{Code::not_found, "unknown code: this server has no such invitation"};
-    const auto text = io::read_file(path);
-    TRY(text);
-    Form stored = Form::parse(*text);
+    const auto text = TAKE(io::read_file(path));
+    Form stored = Form::parse(text);
     if (const WallMillis expires{stored.number("expires")}; io::wall_now() >= expires)
       return Error{Code::invalid, fmt::format("expired code: it ended on {}; get a new one", minute_text(expires))};
     if (stored.text("claim").empty()) stored.add("claim", claim);
@@ -118,9 +114,8 @@ Result<Form> RequestHandler::join(const Form& request) {
     TRY(io::replace_file(path, stored.encode()));
     answer.add("bundle", stored.text("bundle"));
     for (const char* file : shared_files) {
-      auto content = home_.shared_file(file);
-      TRY(content);
-      answer.add(file, std::move(*content));
+      auto content = TAKE(home_.shared_file(file));
+      answer.add(file, std::move(content));
     }
     return Ok{};
   });
@@ -151,10 +146,9 @@ Result<Form> RequestHandler::sync(const Form& request) {
 }
 
 Result<Invitation> invite_server(const ServerFolder& home, const std::string& bundle, Duration valid) {
-  const auto now = trusted_now();
-  TRY(now);
+  const auto now = TAKE(trusted_now());
   auto invitation = Invitation::make(Guest::server, home.service_at(home.address()));
-  const Form stored{{"expires", std::to_string((*now + valid).value())}, {"bundle", bundle}};
+  const Form stored{{"expires", std::to_string((now + valid).value())}, {"bundle", bundle}};
   TRY(io::make_folder(home.path("joins")));
   TRY(io::replace_file(bundle_path(home, invitation.secret), stored.encode()));
   return invitation;

@@ -88,9 +88,8 @@ bool is_listening(const Listener& listener) {
 
 Result<RunningMosquitto> RunningMosquitto::of_folder(const std::string& folder) {
   const std::string good = fmt::format("{}/{}", folder, good_conf_file);
-  auto conf = io::read_file(io::file_exists(good) ? good : folder + "/mosquitto.conf");
-  TRY(conf);
-  return RunningMosquitto(folder, std::move(*conf));
+  auto conf = TAKE(io::read_file(io::file_exists(good) ? good : folder + "/mosquitto.conf"));
+  return RunningMosquitto(folder, std::move(conf));
 }
 
 // Logs in, sends the packets, and returns all that arrives until each publication among them is answered.
@@ -167,13 +166,11 @@ Status RunningMosquitto::disconnect(const std::string& site) const {
   Buffer question, will;
   mqtt::encode(subscribe, mqtt::Version::v5, question);
   add_publication(question, 2, version_topic("none"));  // its answer follows the retained state
-  const auto state = converse(unused_client_id(), question, 1);
-  TRY(state);
-  const bool online = retained_text_in(*state) == "online";
+  const auto state = TAKE(converse(unused_client_id(), question, 1));
+  const bool online = retained_text_in(state) == "online";
   if (online) add_publication(will, 1, topic, "offline");
-  const auto answer = converse(site, will, online ? 1 : 0);
-  TRY(answer);
-  if (!is_refusal(reasons_in(*answer)[0])) return Ok{};
+  const auto answer = TAKE(converse(site, will, online ? 1 : 0));
+  if (!is_refusal(reasons_in(answer)[0])) return Ok{};
   return Error{Code::io, fmt::format("Mosquitto does not let {} log in", supervisor_user)};
 }
 

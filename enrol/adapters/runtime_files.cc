@@ -55,9 +55,8 @@ Status check_listener_files(const Listener& listener) {
 
 // Not Code::invalid, which systemd takes as final: the enrolment service may be about to rewrite the file.
 Result<std::string> read_entries(const std::string& path, decltype(&checked_rules) check) {
-  const auto text = io::read_file(path);
-  TRY(text);
-  auto entries = check(*text, path);
+  const auto text = TAKE(io::read_file(path));
+  auto entries = check(text, path);
   if (!entries) return Error{Code::corrupt, entries.error().what};
   return entries;
 }

@@ -57,9 +57,8 @@ std::vector<std::uint16_t> service_ports(const Form& own) {
 }
 
 Result<std::string> checked_source(const std::string& name, const std::string& path) {
-  const auto text = io::read_file(path);
-  TRY(text);
-  return name == "acl" ? checked_rules(*text, path) : checked_passwords(*text, path);
+  const auto text = TAKE(io::read_file(path));
+  return name == "acl" ? checked_rules(text, path) : checked_passwords(text, path);
 }
 
 }  // namespace
@@ -89,13 +88,12 @@ Result<std::unique_ptr<ServerFolder>> ServerFolder::open(const std::string& fold
                                               "`edgelog-enrol init HOST`",
                                               folder)};
   TRY(own);
-  const auto key = io::read_file(folder + "/ca.key"), certificate = io::read_file(folder + "/ca.pem");
-  TRY(key);
+  const auto key = TAKE(io::read_file(folder + "/ca.key"), certificate = io::read_file(folder + "/ca.pem"));
   TRY(certificate);
-  auto authority = Authority::from_pem(*key, *certificate);
+  auto authority = Authority::from_pem(key, *certificate);
   if (!authority) return Error{Code::invalid, fmt::format("{}: {}", folder, authority.error().what)};
   const Form fields = Form::parse(own->substr(0, own->find('\n')));
-  return std::unique_ptr<ServerFolder>(new ServerFolder(folder, fields, std::move(*authority), *key));
+  return std::unique_ptr<ServerFolder>(new ServerFolder(folder, fields, std::move(*authority), key));
 }
 
 Status ServerFolder::settle(const std::string& folder, const std::string& address,
@@ -140,9 +138,8 @@ Status ServerFolder::follow_own_ca() const {
 Result<std::string> ServerFolder::supervisor_login() const {
   const std::string path = mosquitto_folder_ + "/supervisor.password";
   if (text_or_nothing(path).empty()) TRY(io::replace_file(path, text::hex(random_bytes(16)) + "\n", for_mosquitto));
-  const auto password = config::read_secret(path);
-  TRY(password);
-  return password_line(supervisor_user, *password);
+  const auto password = TAKE(config::read_secret(path));
+  return password_line(supervisor_user, password);
 }
 
 // A revocation must not wait for the operator to correct a line. The last resort is for a mistake from before 0.4.
@@ -151,24 +148,21 @@ Result<std::string> ServerFolder::shared_file(const std::string& name) const {
   for (const std::string& source : {path(name), path(name + ".good")})
     if (auto entries = checked_source(name, source)) return entries;
   if (name == "acl") return new_rules();
-  const auto passwords = io::read_file(path(name));
-  TRY(passwords);
-  return usable_passwords(*passwords);
+  const auto passwords = TAKE(io::read_file(path(name)));
+  return usable_passwords(passwords);
 }
 
 Status ServerFolder::review_entries(const std::string& name) const {
-  const auto entries = checked_source(name, path(name));
-  TRY(entries);
-  return text_or_nothing(path(name + ".good")) == *entries ? Ok{} : io::replace_file(path(name + ".good"), *entries);
+  const auto entries = TAKE(checked_source(name, path(name)));
+  return text_or_nothing(path(name + ".good")) == entries ? Ok{} : io::replace_file(path(name + ".good"), entries);
 }
 
 Status ServerFolder::review_conf() const {
   const std::string good = fmt::format("{}/{}", mosquitto_folder_, good_conf_file);
-  const auto conf = io::read_file(mosquitto_folder_ + "/mosquitto.conf");
-  TRY(conf);
-  if (!conf->empty() && *conf == text_or_nothing(good)) return Ok{};
-  TRY(check_conf(*conf, mosquitto_folder_));
-  return io::replace_file(good, *conf, for_mosquitto);
+  const auto conf = TAKE(io::read_file(mosquitto_folder_ + "/mosquitto.conf"));
+  if (!conf.empty() && conf == text_or_nothing(good)) return Ok{};
+  TRY(check_conf(conf, mosquitto_folder_));
+  return io::replace_file(good, conf, for_mosquitto);
 }
 
 std::vector<std::string> ServerFolder::review_edits() const {
@@ -184,9 +178,8 @@ Result<std::string> ServerFolder::server_certificate(const Register& known) cons
   for (const std::string& host : known.hosts()) hosts.insert(canonical_host(host).value_or("localhost"));
   const std::string key_path = mosquitto_folder_ + "/server.key";
   if (!io::file_exists(key_path)) TRY(io::replace_file(key_path, Key::generate().private_pem(), for_mosquitto));
-  const auto key_text = io::read_file(key_path);
-  TRY(key_text);
-  const auto key = Key::from_private_pem(*key_text);
+  const auto key_text = TAKE(io::read_file(key_path));
+  const auto key = Key::from_private_pem(key_text);
   if (!key) return Error{Code::corrupt, key_path + ": expected a private key; delete it to get a new one"};
   std::string pem = text_or_nothing(mosquitto_folder_ + "/server.pem");
   const std::vector<std::string> wanted(hosts.begin(), hosts.end());
@@ -195,11 +188,10 @@ Result<std::string> ServerFolder::server_certificate(const Register& known) cons
       old->key().fingerprint() == key->fingerprint() &&
       io::wall_now() + Duration{server_lifetime.value() / 3 * 2} < old->expires())
     return pem;
-  const auto now = trusted_now();
-  TRY(now);
+  const auto now = TAKE(trusted_now());
   LOG(info, "issuing Mosquitto's certificate for {}", fmt::join(wanted, ", "));
   return authority_
-      .issue({.name = "edgelog MQTT server", .key = *key, .expires = *now + server_lifetime, .hosts = wanted})
+      .issue({.name = "edgelog MQTT server", .key = *key, .expires = now + server_lifetime, .hosts = wanted})
       .pem();
 }
 

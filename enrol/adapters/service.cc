@@ -117,11 +117,10 @@ class RunningService {
 
   // The sites' port is tried only after a change, because Mosquitto logs each connection that begins no handshake.
   Status check_mosquitto() {
-    const auto mosquitto = RunningMosquitto::of_folder(home_.mosquitto_folder());
-    TRY(mosquitto);
-    TRY(mosquitto->await_current(seconds(2), true));
+    const auto mosquitto = TAKE(RunningMosquitto::of_folder(home_.mosquitto_folder()));
+    TRY(mosquitto.await_current(seconds(2), true));
     if (site_port_ == 0 || (site_port_ == tried_site_port_ && mosquitto_problem_.empty())) return Ok{};
-    const auto listener = listener_on_port(mosquitto->conf(), site_port_);
+    const auto listener = listener_on_port(mosquitto.conf(), site_port_);
     if (!listener || !is_listening(*listener))
       return Error{Code::io,
                    fmt::format("sites are sent to port {0}, where Mosquitto does not listen. Stop edgelog-mqtt, "
@@ -176,16 +175,15 @@ Status run_service(const std::string& folder, const ServiceOptions& options) {
   io::raise_open_files_limit();
   const io::Signals stop{SIGINT, SIGTERM};
   for (;;) {
-    const auto home = ServerFolder::open(folder);
-    if (!home) return home.error();
-    RunningService service(**home, options);
+    const auto home = TAKE(ServerFolder::open(folder));
+    RunningService service(*home, options);
     // A port that is busy now may be free later, so this is a failure and no refusal.
     if (const Status started = service.start(options); !started)
       return started.error().code == Code::exists ? Error{Code::io, started.error().what} : started.error();
     do {
       service.upkeep();
       if (stop.wait(upkeep_period) >= 0) return Ok{};
-    } while (!(*home)->is_outdated());
+    } while (!home->is_outdated());
     LOG(info, "the settings of this server have changed; starting again with them");
   }
 }

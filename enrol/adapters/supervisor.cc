@@ -115,13 +115,12 @@ class Reloader {
       if (restarts_) return Error{Code::not_found, "Mosquitto must restart"};
       ::kill(mosquitto, SIGHUP);
     }
-    const auto loaded = running_.loaded();
-    TRY(loaded);
-    if (*loaded == Loaded::stopped) return Error{Code::not_found, "Mosquitto is starting"};
-    needs_reload_ = *loaded != Loaded::current;
-    lost_rules_ = *loaded == Loaded::no_rules && had_rules_;
-    if (*loaded == Loaded::no_rules) return Error{Code::io, "Mosquitto enforces no access rules"};
-    if (*loaded == Loaded::earlier) return Error{Code::io, "Mosquitto still has earlier files"};
+    const auto loaded = TAKE(running_.loaded());
+    if (loaded == Loaded::stopped) return Error{Code::not_found, "Mosquitto is starting"};
+    needs_reload_ = loaded != Loaded::current;
+    lost_rules_ = loaded == Loaded::no_rules && had_rules_;
+    if (loaded == Loaded::no_rules) return Error{Code::io, "Mosquitto enforces no access rules"};
+    if (loaded == Loaded::earlier) return Error{Code::io, "Mosquitto still has earlier files"};
     had_rules_ = true;
     return disconnect_losers();
   }
@@ -156,22 +155,20 @@ class Reloader {
 enum class MosquittoEnd : std::uint8_t { stopped, new_ca };
 
 Result<MosquittoEnd> run_mosquitto(const std::string& folder, RuntimeFiles& files, const io::Signals& signals) {
-  const auto version = io::read_file(folder + "/version");
-  TRY(version);
+  const auto version = TAKE(io::read_file(folder + "/version"));
   TRY(files.copy());
-  Reloader reloader(folder, files, *version);
-  const auto child = start_mosquitto(files.conf_path(), signals);
-  TRY(child);
+  Reloader reloader(folder, files, version);
+  const auto child = TAKE(start_mosquitto(files.conf_path(), signals));
   bool stopping = false;
   int status = 0;
-  while (::waitpid(*child, &status, WNOHANG) == 0) {
+  while (::waitpid(child, &status, WNOHANG) == 0) {
     const int signal = signals.wait(watch_period);
     stopping = stopping || signal == SIGINT || signal == SIGTERM;
-    if (signal == SIGINT || signal == SIGTERM) ::kill(*child, signal);
+    if (signal == SIGINT || signal == SIGTERM) ::kill(child, signal);
     if (signal == SIGHUP) reloader.reload_soon();
-    if (stopping || (reloader.tend(*child) && !reloader.needs_restart())) continue;
-    ::kill(*child, SIGKILL);
-    ::waitpid(*child, &status, 0);
+    if (stopping || (reloader.tend(child) && !reloader.needs_restart())) continue;
+    ::kill(child, SIGKILL);
+    ::waitpid(child, &status, 0);
     if (reloader.needs_restart()) return MosquittoEnd::new_ca;
     return Error{Code::io, "stopped Mosquitto, because a reload left it without access rules; its messages say why"};
   }
@@ -191,9 +188,8 @@ Status supervise_mosquitto(const std::string& given_folder, const std::string& u
   TRY(files.open());
   const io::Signals signals{SIGINT, SIGTERM, SIGHUP, SIGCHLD};
   for (;;) {
-    const auto end = run_mosquitto(folder, files, signals);
-    TRY(end);
-    if (*end == MosquittoEnd::stopped) return Ok{};
+    const auto end = TAKE(run_mosquitto(folder, files, signals));
+    if (end == MosquittoEnd::stopped) return Ok{};
     LOG(info, "the CA was replaced; restarting Mosquitto");
   }
 }

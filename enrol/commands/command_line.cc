@@ -56,12 +56,11 @@ struct Command {
 
 Status serve_command(const Arguments& arguments) {
   log::start("edgelog-enrol", log::Level::info);
-  const auto lifetime = arguments.duration("lifetime");
-  TRY(lifetime);
+  const auto lifetime = TAKE(arguments.duration("lifetime"));
   const auto admin = config::parse_endpoint(arguments.text("admin"));
   if (!admin) return Error{Code::invalid, "--admin: expected " + admin.error().what};
   TRY(io::become_owner_of(arguments.text("dir")));
-  return run_service(arguments.text("dir"), {arguments.text("listen"), *admin, *lifetime});
+  return run_service(arguments.text("dir"), {arguments.text("listen"), *admin, lifetime});
 }
 
 Status mosquitto_command(const Arguments& arguments) {
@@ -138,18 +137,17 @@ Status parse_and_run(const Command& command, int argc, const char* const* argv) 
   for (const std::string& name : flags_of(command))
     specs.push_back({name, "--" + name, flag_named(name).value.empty(), name == "names"});
   Arguments arguments;
-  const auto flags = config::parse_flags(specs, argc, argv, &arguments.words);
-  TRY(flags);
-  if (flags->help) {
+  const auto flags = TAKE(config::parse_flags(specs, argc, argv, &arguments.words));
+  if (flags.help) {
     print_help(command);
     return Ok{};
   }
   const std::size_t count = arguments.words.size(), wanted = command.words.empty() ? 0 : 1;
   const bool for_settings =
-      !flags->config_file.empty() || flags->check || flags->print_config || flags->print_docs || flags->version;
+      !flags.config_file.empty() || flags.check || flags.print_config || flags.print_docs || flags.version;
   if (for_settings || count < wanted || (count > wanted && !command.words.ends_with("...")))
     return Error{Code::invalid, fmt::format("expected `{} {}`; --help lists the flags", command.name, command.words)};
-  for (const auto& [name, value] : flags->values)
+  for (const auto& [name, value] : flags.values)
     if (!flag_named(name).value.empty() || value != "false") arguments.flags[name] = value;
   return command.run(arguments);
 }

@@ -44,9 +44,8 @@ void survey_site(const std::string& name, const Site& site, Form& survey) {
 }
 
 Status copy_all_registers(ServerFolder& home) {
-  const auto others = Peer::addresses(home);
-  TRY(others);
-  for (const std::string& address : *others)
+  const auto others = TAKE(Peer::addresses(home));
+  for (const std::string& address : others)
     if (const Status pulled = Peer(home, address).pull(); !pulled)
       return Error{Code::io,
                    pulled.error().what +
@@ -100,19 +99,15 @@ Result<std::unique_ptr<ServerFolder>> reopen_and_publish(const Arguments& argume
 
 Result<Form> switch_to_successor(const Arguments& arguments, ServerFolder& before) {
   if (!has_switched(before)) {
-    const auto next = io::read_file(before.path(next_ca_file));
-    TRY(next);
-    TRY(put_in_force(before, *next));
+    const auto next = TAKE(io::read_file(before.path(next_ca_file)));
+    TRY(put_in_force(before, next));
   }
-  const auto home = reopen_and_publish(arguments);
-  TRY(home);
-  const auto others = Peer::addresses(**home);
-  TRY(others);
-  Form answer{{"former", (*home)->authority().former_keys().at(0).public_pem()}};
-  for (const std::string& address : *others) {
-    const auto invitation = invite_server(**home, "", seconds(3600));
-    TRY(invitation);
-    answer.add("server", fmt::format("{}: sudo edgelog-enrol follow-ca {}", address, invitation->code()));
+  const auto home = TAKE(reopen_and_publish(arguments));
+  const auto others = TAKE(Peer::addresses(*home));
+  Form answer{{"former", home->authority().former_keys().at(0).public_pem()}};
+  for (const std::string& address : others) {
+    const auto invitation = TAKE(invite_server(*home, "", seconds(3600)));
+    answer.add("server", fmt::format("{}: sudo edgelog-enrol follow-ca {}", address, invitation.code()));
   }
   return answer;
 }
@@ -140,27 +135,22 @@ Result<Form> fetch_shared_files(const Invitation& invitation, const std::string&
 }
 
 Status follow_ca(const Arguments& arguments) {
-  const auto invitation = Invitation::from_code(arguments.words[0], Guest::server);
-  TRY(invitation);
-  const auto before = arguments.open_home();
-  TRY(before);
-  if ((*before)->authority().key().fingerprint() != invitation->service.ca_fingerprint) {
-    const auto answer = fetch_shared_files(*invitation, arguments.text("dir"));
-    TRY(answer);
-    TRY(put_in_force(**before, answer->text("ca.key")));
+  const auto invitation = TAKE(Invitation::from_code(arguments.words[0], Guest::server));
+  const auto before = TAKE(arguments.open_home());
+  if (before->authority().key().fingerprint() != invitation.service.ca_fingerprint) {
+    const auto answer = TAKE(fetch_shared_files(invitation, arguments.text("dir")));
+    TRY(put_in_force(*before, answer.text("ca.key")));
   }
-  const auto home = reopen_and_publish(arguments);
-  TRY(home);
-  fmt::print("{} has the new CA, and refuses the old one.\n", (*home)->address());
+  const auto home = TAKE(reopen_and_publish(arguments));
+  fmt::print("{} has the new CA, and refuses the old one.\n", home->address());
   return Ok{};
 }
 
 Status renew_password(const ServerFolder& home, const std::string& user) {
-  const auto before = io::read_file(home.path("passwd"));
-  TRY(before);
+  const auto before = TAKE(io::read_file(home.path("passwd")));
   const std::string password = text::hex(random_bytes(16));
   std::string after;
-  for (const std::string& line : text::split(*before, '\n'))
+  for (const std::string& line : text::split(before, '\n'))
     after += line.starts_with(user + ':') ? password_line(user, password) : line + '\n';
   TRY(io::replace_file(home.path(user + ".password"), password + '\n'));
   return io::replace_file(home.path("passwd"), after);
@@ -179,11 +169,9 @@ Status renew_own_passwords(const ServerFolder& home, const Register& known) {
 }  // namespace
 
 Status ca_step_command(const Arguments& arguments) {
-  const auto home = arguments.open_home();
-  TRY(home);
-  const auto answer = run_ca_step(arguments, **home);
-  TRY(answer);
-  fmt::print("{}\n", answer->encode());
+  const auto home = TAKE(arguments.open_home());
+  const auto answer = TAKE(run_ca_step(arguments, *home));
+  fmt::print("{}\n", answer.encode());
   return Ok{};
 }
 
@@ -202,9 +190,8 @@ Status follow_ca_command(const Arguments& arguments) {
 }
 
 Status renew_passwords_command(const Arguments& arguments) {
-  const auto home = arguments.open_home();
-  TRY(home);
-  return (*home)->locked([&](const Register& known) { return renew_own_passwords(**home, known); });
+  const auto home = TAKE(arguments.open_home());
+  return home->locked([&](const Register& known) { return renew_own_passwords(*home, known); });
 }
 
 }  // namespace edgelog::enrol

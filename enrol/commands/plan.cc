@@ -108,37 +108,34 @@ Status plan_mosquitto(const Arguments& arguments, const std::string& imported, P
   if (const auto first = find_listener(*before, true); first && !port_given)
     if (const auto kept = listener_on_port(*before, plan.mqtt_port); !kept || !kept->has_tls())
       plan.mqtt_port = first->port;
-  const auto conf = port_given ? with_site_port(*before, plan.mqtt_port, exists) : before;
-  TRY(conf);
-  if (exists && *conf == *before) return Ok{};
-  plan.new_conf = *conf;
-  return check_conf(*conf, folder);
+  const auto conf = TAKE(port_given ? with_site_port(*before, plan.mqtt_port, exists) : before);
+  if (exists && conf == *before) return Ok{};
+  plan.new_conf = conf;
+  return check_conf(conf, folder);
 }
 
 }  // namespace
 
 Result<Plan> read_plan(const Arguments& arguments, const std::string& host, const std::string& imported) {
-  const auto hosts = read_hosts(arguments, host);
-  TRY(hosts);
-  auto service = endpoint_flag(arguments, "port");
-  TRY(service);
+  const auto hosts = TAKE(read_hosts(arguments, host));
+  auto service = TAKE(endpoint_flag(arguments, "port"));
   std::error_code ignored;
   Plan plan{.folder = arguments.text("dir"),
             .mosquitto_folder = std::filesystem::absolute(arguments.text("mosquitto-dir"), ignored),
-            .host = hosts->front(),
-            .hosts = *hosts};
+            .host = hosts.front(),
+            .hosts = hosts};
   if (const auto earlier = ServerFolder::open(plan.folder)) {
-    if (!arguments.has("port")) service->port = (*earlier)->ports()[0];
+    if (!arguments.has("port")) service.port = (*earlier)->ports()[0];
     if (!arguments.has("mosquitto-dir")) plan.mosquitto_folder = (*earlier)->mosquitto_folder();
     plan.mqtt_port = announced_mqtt_port(**earlier);
-    TRY(check_service_port(**earlier, service->port));
+    TRY(check_service_port(**earlier, service.port));
   }
-  plan.address = text::host_and_port(plan.host, service->port);
+  plan.address = text::host_and_port(plan.host, service.port);
   TRY(plan_mosquitto(arguments, imported, plan));
-  const auto conf = plan.new_conf.empty() ? io::read_file(plan.mosquitto_folder + "/mosquitto.conf") : plan.new_conf;
-  TRY(conf);
-  if (listener_on_port(*conf, service->port))
-    return Error{Code::invalid, fmt::format("enrolment and Mosquitto cannot both have port {}", service->port)};
+  const auto conf =
+      TAKE(plan.new_conf.empty() ? io::read_file(plan.mosquitto_folder + "/mosquitto.conf") : plan.new_conf);
+  if (listener_on_port(conf, service.port))
+    return Error{Code::invalid, fmt::format("enrolment and Mosquitto cannot both have port {}", service.port)};
   return plan;
 }
 

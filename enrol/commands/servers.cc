@@ -89,9 +89,8 @@ Result<io::OwnedDescriptor> open_bundle_output(const std::string& path) {
 Result<Form> ask_to_join(const Invitation& invitation, const std::string& folder) {
   const std::string path = folder + "/claim";
   if (!io::file_exists(path)) TRY(io::replace_file(path, text::hex(random_bytes(16))));
-  const auto claim = io::read_file(path);
-  TRY(claim);
-  return call(invitation.service, "/v1/join", {{"secret", invitation.secret}, {"claim", *claim}});
+  const auto claim = TAKE(io::read_file(path));
+  return call(invitation.service, "/v1/join", {{"secret", invitation.secret}, {"claim", claim}});
 }
 
 Status init_command(const Arguments& arguments) {
@@ -101,50 +100,44 @@ Status init_command(const Arguments& arguments) {
   TRY(origin);
   const bool brings_ca = imports && io::file_exists(arguments.text("import") + "/ca.key");
   TRY(io::become_owner_of(arguments.text("dir")));
-  const auto plan = read_plan(arguments, arguments.words[0], origin->conf);
-  TRY(plan);
-  const auto present = ca_fingerprint_in(plan->folder);
+  const auto plan = TAKE(read_plan(arguments, arguments.words[0], origin->conf));
+  const auto present = ca_fingerprint_in(plan.folder);
   if (present && brings_ca && *present != Key::from_private_pem(origin->files.text("ca.key")).value().fingerprint())
-    return other_authority(plan->folder);
-  TRY(make_folders(*plan));
-  if (!present) TRY(write_origin(plan->folder, *origin));
-  if (present && imports) fmt::print(stderr, "{} is set up already: no sites were imported.\n", plan->folder);
-  const auto home = settle_server(*plan, *origin);
+    return other_authority(plan.folder);
+  TRY(make_folders(plan));
+  if (!present) TRY(write_origin(plan.folder, *origin));
+  if (present && imports) fmt::print(stderr, "{} is set up already: no sites were imported.\n", plan.folder);
+  const auto home = settle_server(plan, *origin);
   if (!home) return home.error();
   return Ok{};
 }
 
 Status join_command(const Arguments& arguments) {
-  const auto invitation = Invitation::from_code(arguments.words[0], Guest::server);
-  TRY(invitation);
+  const auto invitation = TAKE(Invitation::from_code(arguments.words[0], Guest::server));
   if (!arguments.has("host"))
     return Error{Code::invalid, "--host: expected the name under which sites reach this server"};
   TRY(trusted_now());
   const auto output = open_bundle_output(arguments.text("bundle"));  // while still root
   if (!output) return output.error();
   TRY(io::become_owner_of(arguments.text("dir")));
-  const auto plan = read_plan(arguments, arguments.text("host"), "");
-  TRY(plan);
-  if (plan->address == invitation->service.address)
+  const auto plan = TAKE(read_plan(arguments, arguments.text("host"), ""));
+  if (plan.address == invitation.service.address)
     return Error{Code::invalid,
-                 fmt::format("--host: {} is the server that invited; expected this one's own name", plan->host)};
-  const auto present = ca_fingerprint_in(plan->folder);
-  if (present && *present != invitation->service.ca_fingerprint) return other_authority(plan->folder);
-  TRY(make_folders(*plan));
-  const auto answer = ask_to_join(*invitation, plan->folder);
-  TRY(answer);
-  const Origin origin{*answer};
-  if (!present) TRY(write_origin(plan->folder, origin));
+                 fmt::format("--host: {} is the server that invited; expected this one's own name", plan.host)};
+  const auto present = ca_fingerprint_in(plan.folder);
+  if (present && *present != invitation.service.ca_fingerprint) return other_authority(plan.folder);
+  TRY(make_folders(plan));
+  const auto answer = TAKE(ask_to_join(invitation, plan.folder));
+  const Origin origin{answer};
+  if (!present) TRY(write_origin(plan.folder, origin));
   if (arguments.text("bundle") != "-") std::ignore = ::ftruncate(output->get(), 0);  // it may be a device
-  TRY(io::write_all(output->get(), answer->text("bundle"), arguments.text("bundle")));
-  const auto home = settle_server(*plan, origin);
-  if (!home) return home.error();
-  return Peer(**home, invitation->service.address).pull();
+  TRY(io::write_all(output->get(), answer.text("bundle"), arguments.text("bundle")));
+  const auto home = TAKE(settle_server(plan, origin));
+  return Peer(*home, invitation.service.address).pull();
 }
 
 Status invite_server_command(const Arguments& arguments) {
-  const auto valid = arguments.duration("valid");
-  TRY(valid);
+  const auto valid = TAKE(arguments.duration("valid"));
   const std::string path = arguments.text("bundle");
   const auto bundle =
       path.empty() ? std::string() : io::read_file(path == "-" ? "/dev/stdin" : path);  // while still root
@@ -152,28 +145,24 @@ Status invite_server_command(const Arguments& arguments) {
   if (bundle->size() > bundle_bytes_max)
     return Error{Code::invalid,
                  fmt::format("--bundle: expected at most {} bytes, got {}", bundle_bytes_max, bundle->size())};
-  const auto home = arguments.open_home();
-  if (!home) return home.error();
-  const auto invitation = invite_server(**home, *bundle, *valid);
-  TRY(invitation);
-  fmt::print("{}\n", invitation->code());
+  const auto home = TAKE(arguments.open_home());
+  const auto invitation = TAKE(invite_server(*home, *bundle, valid));
+  fmt::print("{}\n", invitation.code());
   return Ok{};
 }
 
 Status forget_server_command(const Arguments& arguments) {
-  const auto opened = arguments.open_home();
-  if (!opened) return opened.error();
-  ServerFolder& home = **opened;
-  const auto others = Peer::addresses(home);
-  TRY(others);
+  const auto opened = TAKE(arguments.open_home());
+  ServerFolder& home = *opened;
+  const auto others = TAKE(Peer::addresses(home));
   const std::string& host = arguments.words[0];
   const auto named = [&](const std::string& address) {
     return address == host || address.substr(0, address.rfind(':')) == host;
   };
-  if (std::ranges::count_if(*others, named) != 1)
+  if (std::ranges::count_if(others, named) != 1)
     return Error{Code::invalid,
-                 fmt::format("expected one of the other servers ({}), got {}", fmt::join(*others, ", "), host)};
-  const std::string address = *std::ranges::find_if(*others, named);
+                 fmt::format("expected one of the other servers ({}), got {}", fmt::join(others, ", "), host)};
+  const std::string address = *std::ranges::find_if(others, named);
   Fact fact;
   TRY(home.locked([&](const Register& known) {
     fact = known.forget(address, io::wall_now());
@@ -184,10 +173,9 @@ Status forget_server_command(const Arguments& arguments) {
 }
 
 Status tell_servers(ServerFolder& home, const std::vector<Fact>& facts, const std::string& meanwhile) {
-  const auto addresses = Peer::addresses(home);
-  TRY(addresses);
+  const auto addresses = TAKE(Peer::addresses(home));
   std::vector<std::string> missed;
-  for (const std::string& address : *addresses) {
+  for (const std::string& address : addresses) {
     const Status told = Peer(home, address).tell(facts);
     fmt::print("{} {}\n", told ? "Also on" : "Not yet on", told ? address : told.error().what);
     if (!told) missed.push_back(address);

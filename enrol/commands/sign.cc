@@ -10,12 +10,11 @@ namespace edgelog::enrol {
 
 // Each line becomes two: the signature's, and the line itself.
 Status sign_command(const Arguments& arguments) {
-  const auto home = arguments.open_home();
-  if (!home) return home.error();
+  const auto home = TAKE(arguments.open_home());
   std::ios::sync_with_stdio(false);
   for (std::string line; std::getline(std::cin, line);) {
     if (!line.starts_with('{')) return Error{Code::invalid, "expected one JSON object in each line"};
-    fmt::print("{}\n", sign_document((*home)->authority().key(), line));
+    fmt::print("{}\n", sign_document(home->authority().key(), line));
   }
   return Ok{};
 }

@@ -61,41 +61,36 @@ std::string state_json(const std::string& agent, const SiteState& state) {
 }  // namespace
 
 Status invite_command(const Arguments& arguments) {
-  const auto valid = arguments.duration("valid");
-  TRY(valid);
+  const auto valid = TAKE(arguments.duration("valid"));
   TRY(check_site_setting(arguments.text("site")));
   if (std::set(arguments.words.begin(), arguments.words.end()).size() != arguments.words.size())
     return Error{Code::invalid, "expected each name once"};
-  const auto now = trusted_now();
-  TRY(now);
-  const auto opened = arguments.open_home();
-  if (!opened) return opened.error();
-  ServerFolder& home = **opened;
+  const auto now = TAKE(trusted_now());
+  const auto opened = TAKE(arguments.open_home());
+  ServerFolder& home = *opened;
   std::vector<std::string> codes;
   const Status done = home.locked([&](const Register& known) -> Status {
     std::vector<Fact> facts;
     for (const std::string& name : arguments.words) {
       const auto invitation = Invitation::make(Guest::site, home.service_at(home.address()));
-      auto fact = known.invite({name, serial_of(invitation.secret), arguments.text("site"), home.address(), *valid,
-                                arguments.has("replace")},
-                               *now);
-      TRY(fact);
-      facts.push_back(std::move(*fact));
+      auto fact = TAKE(known.invite(
+          {name, serial_of(invitation.secret), arguments.text("site"), home.address(), valid, arguments.has("replace")},
+          now));
+      facts.push_back(std::move(fact));
       codes.push_back(invitation.code());
     }
     return home.append(facts);
   });
   TRY(done);
-  print_codes(arguments, codes, *now + *valid);
+  print_codes(arguments, codes, now + valid);
   return Ok{};
 }
 
 Status revoke_command(const Arguments& arguments) {
   const std::string& name = arguments.words[0];
   TRY(check_site_name(name));
-  const auto opened = arguments.open_home();
-  if (!opened) return opened.error();
-  ServerFolder& home = **opened;
+  const auto opened = TAKE(arguments.open_home());
+  ServerFolder& home = *opened;
   Fact fact;
   const Status done = home.locked([&](const Register& known) -> Status {
     if (!known.sites().contains(name) && !arguments.has("force"))
@@ -118,11 +113,10 @@ Status revoke_command(const Arguments& arguments) {
 }
 
 Status list_command(const Arguments& arguments) {
-  const auto home = arguments.open_home();
-  if (!home) return home.error();
-  const std::string new_ca = (*home)->authority().former_keys().empty() ? "" : (*home)->authority().id();
+  const auto home = TAKE(arguments.open_home());
+  const std::string new_ca = home->authority().former_keys().empty() ? "" : home->authority().id();
   std::string table;  // printed without the lock: a pager may wait
-  TRY((*home)->locked([&](const Register& known) {
+  TRY(home->locked([&](const Register& known) {
     std::size_t width = 4;
     for (const auto& [name, site] : known.sites()) width = std::max(width, name.size());
     const bool as_json = arguments.has("json");

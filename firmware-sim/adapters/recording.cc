@@ -43,9 +43,8 @@ Recording::Recording(TableFile file, const RecordingConfig& config, const Form& 
 
 Result<Recording> Recording::open(Source source, const RecordingConfig& config, const Form& form,
                                   text::Encoding* encoding, std::string device) {
-  auto file = TableFile::open(std::move(source), form, encoding);
-  if (!file) return std::move(file).error();
-  Recording recording(std::move(*file), config, form, encoding, std::move(device));
+  auto file = TAKE(TableFile::open(std::move(source), form, encoding));
+  Recording recording(std::move(file), config, form, encoding, std::move(device));
   recording.use_columns();
   return recording;
 }

@@ -56,10 +56,9 @@ const std::string& Announcer::step() {
 
 Status Announcer::announce() {
   TRY(cluster_.refresh());
-  const auto offers = ops::read_offers(cluster_);
-  if (!offers) return offers.error();
-  const auto stored = std::ranges::find(*offers, lake_.name, &ops::Offer::lake);
-  ops::Offer offer = stored == offers->end() ? ops::Offer{lake_.name, {}, {}} : *stored;
+  const auto offers = TAKE(ops::read_offers(cluster_));
+  const auto stored = std::ranges::find(offers, lake_.name, &ops::Offer::lake);
+  ops::Offer offer = stored == offers.end() ? ops::Offer{lake_.name, {}, {}} : *stored;
   if (offer.is_withdrawn)
     return Error{Code::closed, "its server has left the cluster; stop this worker, or run `edgelog broker readmit`"};
   if (std::ranges::count(offer.urls, url_) == 0) offer.urls.insert(offer.urls.begin(), url_);
@@ -67,12 +66,12 @@ Status Announcer::announce() {
   std::erase_if(offer.topics, [this](const auto& kept) { return !lake_.lists(kept.first); });
   for (const std::string& name : lake_.topics) TRY(update_topic(name, offer));
 
-  std::vector<ops::Offer> all = *offers, changed;
+  std::vector<ops::Offer> all = offers, changed;
   std::erase_if(all, [this](const ops::Offer& other) { return other.lake == lake_.name; });
   all.push_back(offer);
   forget_settled_losses(offer, all);
   warning_ = warning_of_losses(offer, all);
-  if (stored == offers->end() || *stored != offer) changed.push_back(offer);
+  if (stored == offers.end() || *stored != offer) changed.push_back(offer);
   for (const ops::Offer& other : all) {
     ops::Offer settled = other;
     if (other.urls.empty()) forget_settled_losses(settled, all);  // No worker looks after it.
@@ -123,20 +122,18 @@ Status Announcer::read_table(const ops::Topic& topic, ops::Offer& offer) {
     return Ok{};
   }
   metadata->snapshots.erase(metadata->snapshots.begin(), metadata->snapshots.end() - 1);
-  const auto contents = folder.read_contents(*metadata);
-  if (!contents) return contents.error();
+  const auto contents = TAKE(folder.read_contents(*metadata));
   ops::KeptTopic& kept = offer.topics.at(topic.name);
   if (kept.oldest_ms && metadata->progress.eras.empty()) return Ok{};  // A new table has yet to meet the log.
-  ops::KeptTopic present = ops::describe_table(kept, *metadata, contents->files(), topic.id);
+  ops::KeptTopic present = ops::describe_table(kept, *metadata, contents.files(), topic.id);
   if (ops::has_lost_history(kept, present, *metadata)) TRY(note_loss(topic, kept, present));
   kept = std::move(present);
   return Ok{};
 }
 
 Status Announcer::note_loss(const ops::Topic& topic, const ops::KeptTopic& announced, ops::KeptTopic& present) {
-  const auto partitions = ops::read_partitions(cluster_, topic.name);
-  if (!partitions) return partitions.error();
-  const std::int64_t log_from_ms = ops::log_complete_since_ms(cluster_, *partitions);
+  const auto partitions = TAKE(ops::read_partitions(cluster_, topic.name));
+  const std::int64_t log_from_ms = ops::log_complete_since_ms(cluster_, partitions);
   ops::add_loss(present, ops::history_of(announced, log_from_ms, io::wall_now().value()));
   return Ok{};
 }

@@ -14,9 +14,8 @@ Result<Follower> Follower::open(const rdkafka::KafkaSettings& kafka, std::string
   rdkafka::KafkaSettings own = kafka;
   own.properties.emplace_back("fetch.wait.max.ms", "200");
   own.properties.emplace_back("queued.max.messages.kbytes", "4096");
-  auto log = rdkafka::KafkaReader::open_alone(own);
-  if (!log) return log.error();
-  return Follower(std::move(*log), std::move(topic));
+  auto log = TAKE(rdkafka::KafkaReader::open_alone(own));
+  return Follower(std::move(log), std::move(topic));
 }
 
 Status Follower::catch_up(const std::atomic<bool>& stop, const Take& take) {
@@ -26,11 +25,10 @@ Status Follower::catch_up(const std::atomic<bool>& stop, const Take& take) {
   std::vector<std::pair<rdkafka::Place, std::int64_t>> firsts;
   bool continues = generation_ == log_->generation();
   for (const rdkafka::Place& place : *places) {
-    const auto range = log_->ends(place);
-    if (!range) return range.error();
-    ends[place] = range->end;
-    firsts.emplace_back(place, range->first);
-    continues = continues && log_->positions().contains(place) && log_->positions().at(place) <= range->end;
+    const auto range = TAKE(log_->ends(place));
+    ends[place] = range.end;
+    firsts.emplace_back(place, range.first);
+    continues = continues && log_->positions().contains(place) && log_->positions().at(place) <= range.end;
   }
   if (!continues) {
     TRY(log_->read_from(firsts));

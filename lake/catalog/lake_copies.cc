@@ -12,18 +12,16 @@ http::Answer LakeCopies::serve(const http::Request& request) { return answer_wit
 
 // Code::not_found means only that the object is missing, since the copy acts on that.
 Result<std::string> LakeCopies::read(const http::Request& request) {
-  const auto permit = rights_.admit_administrator(request);
-  if (!permit) return permit.error();
+  const auto permit = TAKE(rights_.admit_administrator(request));
   std::string_view key = request.rest;
   if (text::take_until(key, '/') != lake_) return Error{Code::denied, "it serves another lake"};
   if (key.empty()) return list(request);
   if (!bucket::is_valid_key(key)) return Error{Code::denied, "expected the key of an object"};
   std::string_view path = key;
   const TableName table{std::string(text::take_until(path, '/')), std::string(text::take_until(path, '/'))};
-  if (table.space == topics_space) reads_.note(request, permit->user, table, "copies the files of");
-  auto object = store_.get(key, {}, limits_);
-  if (!object) return object.error();
-  return std::move(object->bytes);
+  if (table.space == topics_space) reads_.note(request, permit.user, table, "copies the files of");
+  auto object = TAKE(store_.get(key, {}, limits_));
+  return std::move(object.bytes);
 }
 
 Result<std::string> LakeCopies::list(const http::Request& request) {

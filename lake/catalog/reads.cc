@@ -20,10 +20,9 @@ void Reads::note(const http::Request& request, const std::string& token_name, co
 // Writing must not create the topic, because that would enable the trail.
 Status Reads::send(const std::vector<std::string>& records) {
   if (!writer_) {
-    auto opened =
-        rdkafka::KafkaWriter::open(kafka_, {{"allow.auto.create.topics", "false"}, {"message.timeout.ms", "5000"}});
-    if (!opened) return opened.error();
-    writer_ = std::move(*opened);
+    auto opened = TAKE(
+        rdkafka::KafkaWriter::open(kafka_, {{"allow.auto.create.topics", "false"}, {"message.timeout.ms", "5000"}}));
+    writer_ = std::move(opened);
   }
   rdkafka::Owned<rd_kafka_topic_t> topic(rd_kafka_topic_new(writer_->handle(), audit::topic, nullptr));
   const rd_kafka_metadata_t* metadata = nullptr;

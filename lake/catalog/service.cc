@@ -39,8 +39,7 @@ http::Answer refuse_change(const http::Request&) {
 
 Status serve(const Settings& settings, const lake::Settings& lake, const rdkafka::KafkaSettings& kafka,
              connect::Report& report, const std::atomic<bool>& stop) {
-  const auto opened = bucket::open(lake.store);
-  if (!opened) return opened.error();
+  const auto opened = TAKE(bucket::open(lake.store));
   const bucket::Limits limits{seconds(30), &stop};
   http::Shared<std::shared_ptr<const Tokens>> tokens;
   const auto reload_tokens = [&] {
@@ -56,22 +55,21 @@ Status serve(const Settings& settings, const lake::Settings& lake, const rdkafka
   std::optional<Announcer> announcer;
   http::Server server(server_options(settings));
   if (lake.union_read) {
-    const auto log = lake::own_client_options(kafka);
-    if (!log) return log.error();
-    TRY(check_log_decides(*log, settings));
-    union_reads.emplace(lake, **opened, limits, *log, reads);
-    copies.emplace(lake.name, **opened, limits, *log, reads);
+    const auto log = TAKE(lake::own_client_options(kafka));
+    TRY(check_log_decides(log, settings));
+    union_reads.emplace(lake, *opened, limits, log, reads);
+    copies.emplace(lake.name, *opened, limits, log, reads);
     server.get(std::string(ops::copy_path) + '*', [&](const http::Request& asked) { return copies->serve(asked); });
-    announcer.emplace(lake, settings, **opened, limits, *log);
+    announcer.emplace(lake, settings, *opened, limits, log);
     server.get(std::string(ops::union_path) + '*',
                [&](const http::Request& asked) { return union_reads->serve(asked); });
   }
   server.get("/v1/*", [&](const http::Request& request) {
-    return serve_rest(request, *tokens.load(), **opened, limits, settings, reads);
+    return serve_rest(request, *tokens.load(), *opened, limits, settings, reads);
   });
   if (settings.serves_files)
     server.get("/*", [&](const http::Request& request) {
-      return serve_file(request, *tokens.load(), **opened, limits, io::wall_now(), reads);
+      return serve_file(request, *tokens.load(), *opened, limits, io::wall_now(), reads);
     });
   for (const char* method : {"POST", "PUT", "DELETE"}) server.route(method, "/*", refuse_change);
   TRY(server.start(settings.listen.host, settings.listen.port));

@@ -27,18 +27,14 @@ struct SurveyClients {
 };
 
 Result<SurveyClients> open_survey_clients(const lake::Settings& lake, const rdkafka::KafkaSettings& kafka) {
-  const auto store = bucket::open(lake.store);
-  if (!store) return store.error();
-  auto reports = Follower::open(kafka, std::string(fleet::sites_topic));
-  if (!reports) return reports.error();
-  auto heartbeats = Follower::open(kafka, "edgelog.fleet");
-  if (!heartbeats) return heartbeats.error();
-  auto gaps = Follower::open(kafka, std::string(uplink::gaps_topic));
-  if (!gaps) return gaps.error();
-  auto uncommitted = rdkafka::make_client(RD_KAFKA_CONSUMER, kafka, {}, {{"isolation.level", "read_uncommitted"}}, {});
-  if (!uncommitted) return uncommitted.error();
-  return SurveyClients{bucket::with_retries(*store), std::move(*reports), std::move(*heartbeats), std::move(*gaps),
-                       std::move(*uncommitted)};
+  const auto store = TAKE(bucket::open(lake.store));
+  auto reports = TAKE(Follower::open(kafka, std::string(fleet::sites_topic)));
+  auto heartbeats = TAKE(Follower::open(kafka, "edgelog.fleet"));
+  auto gaps = TAKE(Follower::open(kafka, std::string(uplink::gaps_topic)));
+  auto uncommitted =
+      TAKE(rdkafka::make_client(RD_KAFKA_CONSUMER, kafka, {}, {{"isolation.level", "read_uncommitted"}}, {}));
+  return SurveyClients{bucket::with_retries(store), std::move(reports), std::move(heartbeats), std::move(gaps),
+                       std::move(uncommitted)};
 }
 
 struct SurveyedTable {
@@ -178,9 +174,8 @@ Status Survey::survey_table(SurveyedTable& table) {
   const auto places = clients_.heartbeats.log().partitions(table.topic);
   if (!places && places.error().code != Code::not_found) return places.error();
   if (places) {
-    const auto found = rdkafka::list_offsets(clients_.uncommitted.get(), *places, RD_KAFKA_OFFSET_END, 10'000);
-    if (!found) return found.error();
-    for (const auto& [place, end] : *found) ends[place.partition] = end;
+    const auto found = TAKE(rdkafka::list_offsets(clients_.uncommitted.get(), *places, RD_KAFKA_OFFSET_END, 10'000));
+    for (const auto& [place, end] : found) ends[place.partition] = end;
   }
   table.currency.note(round_, stored, ends);
   table.waiting = 0;
@@ -220,9 +215,8 @@ Status Survey::store_sites() {
       if (!table.uuid) return Ok{};  // The round reports why.
       uuids.push_back(*table.uuid);
     }
-    auto earlier = sites_.load(std::move(uuids));
-    if (!earlier) return earlier.error();
-    proved_ = std::move(*earlier);
+    auto earlier = TAKE(sites_.load(std::move(uuids)));
+    proved_ = std::move(earlier);
     took_over_ = true;
     next_store_ = {};
   }
@@ -279,9 +273,8 @@ std::string Survey::json(const std::string& catalog) const {
 
 Status survey(const lake::Settings& lake, const std::optional<Settings>& catalog, const rdkafka::KafkaSettings& kafka,
               const std::function<void(std::string)>& publish, connect::Report& report, const std::atomic<bool>& stop) {
-  auto clients = open_survey_clients(lake, kafka);
-  if (!clients) return clients.error();
-  Survey rounds(lake, std::move(*clients), stop);
+  auto clients = TAKE(open_survey_clients(lake, kafka));
+  Survey rounds(lake, std::move(clients), stop);
   const Duration pause = std::clamp(Duration{lake.commit_every.value() / 6}, milliseconds(200), seconds(10));
   Status outcome = Ok{};
   for (Instant worked = io::boottime_now(), next{}; !stop; worker::wait_for(std::min(pause, seconds(1)), stop)) {

@@ -50,14 +50,12 @@ Result<std::string> UnionReads::read(const http::Request& request) {
   if (!bucket::is_valid_key(key) || table.space != topics_space || !table.is_valid())
     return Error{Code::not_found, "expected a file of a topic's table"};
 
-  const auto permit = rights_.admit(request, table.name);
-  if (!permit) return permit.error();
+  const auto permit = TAKE(rights_.admit(request, table.name));
   if (!lake_.lists(table.name)) return Error{Code::not_found, "it does not keep this topic"};
-  reads_.note(request, permit->user, table, "reads files of");
+  reads_.note(request, permit.user, table, "reads files of");
   if (path == ops::newest_version_name) {
-    const auto newest = read_newest(table.name);
-    if (!newest) return newest.error();
-    return std::to_string(newest->version);
+    const auto newest = TAKE(read_newest(table.name));
+    return std::to_string(newest.version);
   }
   if (path.starts_with(ops::view_prefix)) return read_view(request, table.name, path.substr(ops::view_prefix.size()));
   if (!path.starts_with("data/")) return Error{Code::denied, "a union read gets only the table's data files"};
@@ -88,12 +86,11 @@ Result<std::string> UnionReads::read_view(const http::Request& request, const st
   if (!permit) return permit.error();
   if (is_of_other_topic()) return Error{Code::denied, "the topic was created again; try again"};
 
-  auto metadata = read_newest(topic);
-  if (!metadata) return metadata.error();
-  metadata->snapshots.erase(metadata->snapshots.begin(), metadata->snapshots.end() - 1);
-  const auto contents = lake::Folder{&store_, lake::topic_prefix(topic), limits_}.read_contents(*metadata);
+  auto metadata = TAKE(read_newest(topic));
+  metadata.snapshots.erase(metadata.snapshots.begin(), metadata.snapshots.end() - 1);
+  const auto contents = lake::Folder{&store_, lake::topic_prefix(topic), limits_}.read_contents(metadata);
   if (!contents) return storage_error(contents.error().what);
-  return ops::encode_view(ops::view_for_topic(permit->topic_id, std::move(*metadata), *contents));
+  return ops::encode_view(ops::view_for_topic(permit->topic_id, std::move(metadata), *contents));
 }
 
 // Before it refuses, it asks the table and the log again, since the topic may just have changed.

@@ -25,17 +25,15 @@ Error damaged_file(const Folder& folder, const std::string& name) {
 // Leaves out the manifests that `known` has.
 Result<Manifests> read_manifests(const Folder& folder, const Snapshot& snapshot, bool by_month,
                                  const std::set<std::string>& known) {
-  const auto list_bytes = folder.get(snapshot.list);
-  if (!list_bytes) return list_bytes.error();
-  auto list = decode_manifest_list(*list_bytes, by_month);
+  const auto list_bytes = TAKE(folder.get(snapshot.list));
+  auto list = decode_manifest_list(list_bytes, by_month);
   if (!list) return damaged_file(folder, snapshot.list);
   Manifests manifests;
   for (Manifest& manifest : *list) {
     if (known.contains(manifest.name)) continue;
-    const auto bytes = folder.get(manifest.name);
-    if (!bytes) return bytes.error();
-    auto files = decode_manifest(*bytes, manifest.spec);
-    if (!files || std::ssize(*bytes) != manifest.bytes) return damaged_file(folder, manifest.name);
+    const auto bytes = TAKE(folder.get(manifest.name));
+    auto files = decode_manifest(bytes, manifest.spec);
+    if (!files || std::ssize(bytes) != manifest.bytes) return damaged_file(folder, manifest.name);
     manifest.files = std::move(*files);
     manifests.push_back(std::make_shared<const Manifest>(std::move(manifest)));
   }
@@ -103,10 +101,9 @@ Result<Contents> Folder::read_contents(const Metadata& metadata) const {
 }
 
 Result<Folder::Sizes> Folder::list() const {
-  const auto objects = bucket::list_all(*bucket, key(""), limits);
-  if (!objects) return objects.error();
+  const auto objects = TAKE(bucket::list_all(*bucket, key(""), limits));
   Sizes sizes;
-  for (const bucket::Info& object : *objects)
+  for (const bucket::Info& object : objects)
     sizes[object.key.substr(prefix.size() + 1)] = static_cast<std::int64_t>(object.size);
   return sizes;
 }
@@ -131,9 +128,8 @@ Result<std::vector<std::string>> Folder::find_missing(const Contents& contents, 
 }
 
 Status Folder::sweep(const Metadata& metadata, const Contents& contents, std::int64_t writer_max) const {
-  const auto listed = list();
-  if (!listed) return listed.error();
-  return sweep(metadata, contents, writer_max, *listed);
+  const auto listed = TAKE(list());
+  return sweep(metadata, contents, writer_max, listed);
 }
 
 Status Folder::sweep(const Metadata& metadata, const Contents& contents, std::int64_t writer_max,

@@ -34,19 +34,17 @@ std::int64_t stored_ms_of(const DataFile& file) {
 }
 
 Result<Table> Table::claim(Folder folder, const Options& options, WallMillis now) {
-  auto newest = load_newest(*folder.bucket, folder.prefix, folder.limits);
-  if (!newest) return newest.error();
+  auto newest = TAKE(load_newest(*folder.bucket, folder.prefix, folder.limits));
   Table table(std::move(folder), options.history);
-  std::optional<Version>& version = *newest;
+  std::optional<Version>& version = newest;
   if (version) table.metadata_ = std::move(version->metadata);
   TRY(version ? table.take_over(now) : table.create(options, now));
   return table;
 }
 
 Status Table::create(const Options& options, WallMillis now) {
-  const auto data = folder_.bucket->list(folder_.key("data/"), {}, folder_.limits);
-  if (!data) return data.error();
-  if (!data->objects.empty())
+  const auto data = TAKE(folder_.bucket->list(folder_.key("data/"), {}, folder_.limits));
+  if (!data.objects.empty())
     return Error{Code::corrupt, folder_.url("") + " has data files but no metadata; " + folder_.remedy()};
   metadata_.uuid = options.uuid;
   metadata_.location = location_of(*folder_.bucket, folder_.prefix);
@@ -61,9 +59,8 @@ Status Table::take_over(WallMillis now) {
   Metadata next = successor(now);
   next.writer = next.version;
   TRY(publish(std::move(next)));
-  auto contents = folder_.read_contents(metadata_);
-  if (!contents) return contents.error();
-  contents_ = std::move(*contents);
+  auto contents = TAKE(folder_.read_contents(metadata_));
+  contents_ = std::move(contents);
   // Iceberg's addresses are absolute, so a table that was moved or copied needs new manifests.
   if (metadata_.location != location_of(*folder_.bucket, folder_.prefix))
     TRY(commit({.same_rows = true, .ends_history = true}, now));
@@ -163,9 +160,8 @@ Status Table::announce() {
   // MinIO would create a missing hint, so the version before has to show that the table is still there.
   const bool continues =
       hint_ && folder_.bucket->head(version_key(folder_.prefix, metadata_.version - 1), folder_.limits);
-  const auto moved = continues ? move_hint() : Result<bool>(false);
-  if (!moved) return moved.error();
-  if (!*moved) return announce_after_listing();
+  const auto moved = TAKE(continues ? move_hint() : Result<bool>(false));
+  if (!moved) return announce_after_listing();
   if (metadata_.version > versions_kept) expired_versions_.push_back(metadata_.version - versions_kept);
   return Ok{};
 }
@@ -178,13 +174,11 @@ Status Table::announce_after_listing() {
       if (!hint && !hint.failed_with(bucket::Kind::missing)) return hint.error();
       hint_ = hint ? bucket::Condition::if_match(hint->etag) : bucket::Condition::if_absent();
     }
-    const auto versions = list_versions(*folder_.bucket, folder_.prefix, folder_.limits);
-    if (!versions) return versions.error();
-    TRY(check_is_newest(*versions));
-    const auto moved = move_hint();
-    if (!moved) return moved.error();
-    if (!*moved) continue;
-    expired_versions_.assign(versions->begin(), std::ranges::upper_bound(*versions, metadata_.version - versions_kept));
+    const auto versions = TAKE(list_versions(*folder_.bucket, folder_.prefix, folder_.limits));
+    TRY(check_is_newest(versions));
+    const auto moved = TAKE(move_hint());
+    if (!moved) continue;
+    expired_versions_.assign(versions.begin(), std::ranges::upper_bound(versions, metadata_.version - versions_kept));
     return Ok{};
   }
   return overtaken(folder_);

@@ -30,12 +30,10 @@ Status Table::delete_expired_files() {
 Status Table::delete_leftovers() {
   ASSERT(uploads_ == committed_uploads_ && "L7: a sweep finds only uploads that nobody can commit");
   TRY(folder_.bucket->abandon_puts(folder_.key(""), folder_.limits));
-  const auto listed = folder_.list();
-  if (!listed) return listed.error();
-  auto missing = folder_.find_missing(contents_, *listed);
-  if (!missing) return missing.error();
-  missing_ = std::move(*missing);
-  if (missing_.empty()) TRY(folder_.sweep(metadata_, contents_, metadata_.writer, *listed));
+  const auto listed = TAKE(folder_.list());
+  auto missing = TAKE(folder_.find_missing(contents_, listed));
+  missing_ = std::move(missing);
+  if (missing_.empty()) TRY(folder_.sweep(metadata_, contents_, metadata_.writer, listed));
   return delete_expired_files();
 }
 
@@ -53,25 +51,22 @@ Status Table::purge(WallMillis now) {
 }
 
 Status Table::forget_past() {
-  const auto versions = list_versions(*folder_.bucket, folder_.prefix, folder_.limits);
-  if (!versions) return versions.error();
-  expired_versions_.assign(versions->begin(), std::ranges::lower_bound(*versions, metadata_.version));
+  const auto versions = TAKE(list_versions(*folder_.bucket, folder_.prefix, folder_.limits));
+  expired_versions_.assign(versions.begin(), std::ranges::lower_bound(versions, metadata_.version));
   return delete_leftovers();
 }
 
 Status Table::withdraw() const {
   if (uploads_ == committed_uploads_) return Ok{};
-  const auto newest = load_newest(*folder_.bucket, folder_.prefix, folder_.limits);
-  if (!newest) return newest.error();
-  const std::optional<Version>& version = *newest;
+  const auto newest = TAKE(load_newest(*folder_.bucket, folder_.prefix, folder_.limits));
+  const std::optional<Version>& version = newest;
   if (!version) return Ok{};
   // A new table has taken this place, and its writer never deletes the files of another.
   if (version->metadata.uuid != metadata_.uuid) return folder_.sweep(metadata_, {}, metadata_.writer);
   // While no later writer has come, a commit of ours may still be on its way.
   if (version->metadata.writer <= metadata_.writer) return Ok{};
-  const auto contents = folder_.read_contents(version->metadata);
-  if (!contents) return contents.error();
-  return folder_.sweep(version->metadata, *contents, metadata_.writer);
+  const auto contents = TAKE(folder_.read_contents(version->metadata));
+  return folder_.sweep(version->metadata, contents, metadata_.writer);
 }
 
 }  // namespace edgelog::lake

@@ -25,10 +25,9 @@ std::string version_key(const std::string& prefix, std::int64_t version) {
 Result<std::vector<std::int64_t>> list_versions(bucket::Bucket& bucket, const std::string& prefix,
                                                 const bucket::Limits& limits) {
   const std::string start = prefix + "/metadata/v";
-  const auto objects = bucket::list_all(bucket, start, limits);
-  if (!objects) return objects.error();
+  const auto objects = TAKE(bucket::list_all(bucket, start, limits));
   std::vector<std::int64_t> versions;
-  for (const bucket::Info& object : *objects) {
+  for (const bucket::Info& object : objects) {
     const auto version = text::number_in<std::int64_t>(std::string_view(object.key).substr(start.size()));
     if (version > 0 && object.key == version_key(prefix, version)) versions.push_back(version);
   }
@@ -40,34 +39,31 @@ Result<std::vector<std::string>> list_tables(bucket::Bucket& bucket, const bucke
   const std::string start = topic_prefix("");
   std::vector<std::string> names;
   for (std::string after;;) {
-    const auto page = bucket.list(start, after, limits);
-    if (!page) return page.error();
-    for (const bucket::Info& object : page->objects) {
+    const auto page = TAKE(bucket.list(start, after, limits));
+    for (const bucket::Info& object : page.objects) {
       std::string_view rest = std::string_view(object.key).substr(start.size());
       const std::string_view name = text::take_until(rest, '/');
       const bool is_ours = rest.ends_with(".metadata.json") || rest.ends_with(".parquet");
       if (is_ours && (names.empty() || names.back() != name)) names.emplace_back(name);
     }
-    if (page->next.empty()) return names;
+    if (page.next.empty()) return names;
     // The character 0 follows the slash, so this passes the other files of the last table.
-    after = names.empty() ? page->next : std::max(page->next, topic_prefix(names.back()) + "0");
+    after = names.empty() ? page.next : std::max(page.next, topic_prefix(names.back()) + "0");
   }
 }
 
 Result<std::optional<Version>> load_newest(bucket::Bucket& bucket, const std::string& prefix,
                                            const bucket::Limits& limits) {
-  const auto before = list_versions(bucket, prefix, limits);
-  if (!before) return before.error();
-  if (before->empty()) return std::optional<Version>();
-  const std::string key = version_key(prefix, before->back());
+  const auto before = TAKE(list_versions(bucket, prefix, limits));
+  if (before.empty()) return std::optional<Version>();
+  const std::string key = version_key(prefix, before.back());
   auto object = bucket.get(key, {}, limits);
   if (!object && !object.failed_with(bucket::Kind::missing)) return object.error();
   // A version that has expired meanwhile may have been written again by a writer that was paused.
-  const auto after = list_versions(bucket, prefix, limits);
-  if (!after) return after.error();
-  if (!object || after->empty() || after->back() >= before->back() + versions_kept)
+  const auto after = TAKE(list_versions(bucket, prefix, limits));
+  if (!object || after.empty() || after.back() >= before.back() + versions_kept)
     return Error{Code::exists, fmt::format("{}/{} changed while it was read", bucket.url(), prefix)};
-  auto metadata = decode_metadata(object->bytes, before->back());
+  auto metadata = decode_metadata(object->bytes, before.back());
   if (!metadata) return Error{Code::corrupt, fmt::format("{}/{}: {}", bucket.url(), key, metadata.error().what)};
   return std::optional(Version{key, std::move(object->bytes), std::move(*metadata)});
 }
@@ -86,9 +82,8 @@ Status follow_hint(bucket::Bucket& bucket, const std::string& prefix, std::optio
   if (const auto object = number > 0 ? bucket.get(version_key(prefix, number), {}, limits) : hint; object && number > 0)
     if (auto metadata = decode_metadata(object->bytes, number)) known = std::move(*metadata);
   if (!known) {
-    auto newest = load_newest(bucket, prefix, limits);
-    if (!newest) return newest.error();
-    if (std::optional<Version>& version = *newest) known = std::move(version->metadata);
+    auto newest = TAKE(load_newest(bucket, prefix, limits));
+    if (std::optional<Version>& version = newest) known = std::move(version->metadata);
   }
   hint_state = state;
   return Ok{};

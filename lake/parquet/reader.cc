@@ -222,10 +222,9 @@ Result<std::size_t> footer_bytes(std::string_view tail) {
 }
 
 Result<Footer> read_footer(std::string_view tail, const Columns& columns) {
-  const auto size = footer_bytes(tail);
-  if (!size) return size.error();
-  if (*size > tail.size()) return damaged("footer");
-  Cursor from(tail.substr(tail.size() - *size, *size - trailer_bytes));
+  const auto size = TAKE(footer_bytes(tail));
+  if (size > tail.size()) return damaged("footer");
+  Cursor from(tail.substr(tail.size() - size, size - trailer_bytes));
   Footer footer;
   std::int64_t physical = -1, rows_left = -1;
   // The footer has no checksum. Names and types are compared so that a changed id cannot move values to another column.

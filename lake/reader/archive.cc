@@ -70,9 +70,8 @@ Result<std::vector<OffsetBounds>> Archive::State::bounds_of(const lake::DataFile
   const std::string identity = table->folder.url(file.name) + ' ' + std::to_string(file.bytes);
   std::vector<OffsetBounds> bounds = known.find(identity);
   if (!bounds.empty()) return bounds;
-  const auto opened = open(file);
-  if (!opened) return opened.error();
-  for (const lake::parquet::Group& group : opened->footer.groups)
+  const auto opened = TAKE(open(file));
+  for (const lake::parquet::Group& group : opened.footer.groups)
     join_bounds(bounds, offset_bounds(group, producer_column));
   known.keep(identity, bounds);
   return bounds;
@@ -121,9 +120,8 @@ bool Archive::repeats(const EventView& event) const {
 }
 
 Result<std::vector<lake::Piece>> Archive::pieces(const lake::DataFile& file) const {
-  auto opened = state_->open(file);
-  if (!opened) return opened.error();
-  const auto shared = std::make_shared<const lake::OpenFile>(std::move(*opened));
+  auto opened = TAKE(state_->open(file));
+  const auto shared = std::make_shared<const lake::OpenFile>(std::move(opened));
   std::vector<lake::Piece> selected;
   for (const lake::parquet::Group& group : shared->footer.groups)
     if (state_->selection.may_be_in(group)) selected.push_back({shared, &group});
@@ -131,10 +129,9 @@ Result<std::vector<lake::Piece>> Archive::pieces(const lake::DataFile& file) con
 }
 
 Result<Range> Archive::offsets_in(const lake::DataFile& file, const Range& range) const {
-  const auto all = state_->bounds_of(file);
-  if (!all) return all.error();
+  const auto all = TAKE(state_->bounds_of(file));
   Range hull{range.partition, range.to, range.from};
-  for (const OffsetBounds& bounds : *all) {
+  for (const OffsetBounds& bounds : all) {
     const Range part = bounds.within(in_own_partition(state_->lost, range));
     if (part.size() > 0) hull = {range.partition, std::min(hull.from, part.from), std::max(hull.to, part.to)};
   }

@@ -72,9 +72,8 @@ class Opening {
 };
 
 Status Opening::run() {
-  const auto topic = cluster_.topic(state_.topic);
-  if (!topic) return topic.error();
-  topic_ = *topic;
+  const auto topic = TAKE(cluster_.topic(state_.topic));
+  topic_ = topic;
   if (topic_.internal()) return Ok{};
   const auto all = read_offers_or_denial(cluster_);
   if (!all) return do_without_offers(all.error());
@@ -100,9 +99,8 @@ std::vector<lake::Hole> Opening::holes_of_lost_tables() const {
 }
 
 Status Opening::read_log_ranges() {
-  auto partitions = read_partitions(cluster_, state_.topic);
-  if (!partitions) return partitions.error();
-  in_log_ = std::move(*partitions);
+  auto partitions = TAKE(read_partitions(cluster_, state_.topic));
+  in_log_ = std::move(partitions);
   return Ok{};
 }
 
@@ -121,23 +119,22 @@ Status Opening::do_without_offers(const Error& why) {
 }
 
 Status Opening::open_table(const Offer& offer) {
-  auto table = open_remote_table(cluster_, offer.lake, offer.urls, topic_);
-  if (!table) return table.error();
-  if (table->metadata.progress.eras.empty())
+  auto table = TAKE(open_remote_table(cluster_, offer.lake, offer.urls, topic_));
+  if (table.metadata.progress.eras.empty())
     return Error{Code::io, fmt::format("no worker with union_read writes the lake {} yet", printable(offer.lake))};
-  if (table->metadata.progress.has_results) return Ok{};
+  if (table.metadata.progress.has_results) return Ok{};
   std::vector<const lake::DataFile*> files;
-  for (const lake::DataFile& file : table->files) files.push_back(&file);
+  for (const lake::DataFile& file : table.files) files.push_back(&file);
   const KeptTopic& kept = offer.topics.at(state_.topic);
-  const KeptTopic present = describe_table(kept, table->metadata, files, topic_.id);
-  TRY(check_is_announced_table(offer.lake, kept, present, table->metadata));
+  const KeptTopic present = describe_table(kept, table.metadata, files, topic_.id);
+  TRY(check_is_announced_table(offer.lake, kept, present, table.metadata));
   std::ranges::find(announced_, offer.lake, &Offer::lake)->topics.at(state_.topic) = present;
-  state_.producer_column = lake::producer_column_in(table->metadata.columns);
-  for (const lake::DataFile& file : table->files)
-    if (state_.selection.may_be_in(file) && may_have_arrived(state_.selection, file, table->metadata))
+  state_.producer_column = lake::producer_column_in(table.metadata.columns);
+  for (const lake::DataFile& file : table.files)
+    if (state_.selection.may_be_in(file) && may_have_arrived(state_.selection, file, table.metadata))
       state_.files.push_back(file);
   std::ranges::stable_sort(state_.files, {}, &lake::DataFile::times);
-  state_.table = std::move(*table);
+  state_.table = std::move(table);
   return Ok{};
 }
 

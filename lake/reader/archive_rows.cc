@@ -130,24 +130,22 @@ class Sieve {
 
 Result<Sieve> sieve_for(const Archive::State& state, const lake::Piece& piece, const std::optional<Range>& range) {
   const lake::parquet::Group& group = *piece.group;
-  const auto may_be_taken_back = state.taken_back.may_have(
-      state.topic,
-      {group.span_of(fixed::partition), group.span_of(fixed::offset), group.span_of(state.producer_column)});
-  TRY(may_be_taken_back);
-  return Sieve(state, piece, range, *may_be_taken_back);
+  const auto may_be_taken_back =
+      TAKE(state.taken_back.may_have(state.topic, {group.span_of(fixed::partition), group.span_of(fixed::offset),
+                                                   group.span_of(state.producer_column)}));
+  return Sieve(state, piece, range, may_be_taken_back);
 }
 
 Result<lake::Rows> read_sifted(const Archive::State& state, const lake::Piece& piece,
                                std::span<const std::size_t> columns, const std::optional<Range>& range) {
   ASSERT(state.table.has_value());
-  const auto sieve = sieve_for(state, piece, range);
-  TRY(sieve);
-  std::set<std::size_t> fetched = sieve->columns();
+  const auto sieve = TAKE(sieve_for(state, piece, range));
+  std::set<std::size_t> fetched = sieve.columns();
   fetched.insert(columns.begin(), columns.end());
   auto rows = lake::read_piece(state.table->folder, state.table->metadata.columns, piece, fetched);
-  if (!rows || sieve->passes_all()) return rows;
-  const std::vector<std::uint32_t> kept = sieve->passing(*rows);
-  for (const std::size_t column : sieve->columns())
+  if (!rows || sieve.passes_all()) return rows;
+  const std::vector<std::uint32_t> kept = sieve.passing(*rows);
+  for (const std::size_t column : sieve.columns())
     if (rows->uses(column) && std::ranges::find(columns, column) == columns.end()) rows->columns[column] = {};
   if (kept.size() < rows->count) rows->rearrange(kept);
   return rows;
@@ -156,9 +154,8 @@ Result<lake::Rows> read_sifted(const Archive::State& state, const lake::Piece& p
 }  // namespace
 
 Result<bool> gives_every_row(const Archive& archive, const lake::Piece& piece) {
-  const auto sieve = sieve_for(archive.state(), piece, std::nullopt);
-  TRY(sieve);
-  return sieve->passes_all();
+  const auto sieve = TAKE(sieve_for(archive.state(), piece, std::nullopt));
+  return sieve.passes_all();
 }
 
 Result<lake::Rows> Archive::read(const lake::Piece& piece, std::span<const std::size_t> columns) const {

@@ -38,9 +38,8 @@ std::int64_t timestamp_of(const record::BatchHeader& header, const record::Recor
 Status Batches::visit_records(const Visit& visit) const {
   record::Scratch scratch;
   for (const auto& [header, bytes] : all) {
-    auto records = record::open_records(bytes, header, scratch, record::Limits{}.plain_bytes_max);
-    if (!records) return records.error();
-    for (record::RecordView one; records->next(one);)
+    auto records = TAKE(record::open_records(bytes, header, scratch, record::Limits{}.plain_bytes_max));
+    for (record::RecordView one; records.next(one);)
       visit(header.base_offset.value() + one.offset_delta, timestamp_of(header, one), one);
   }
   return Ok{};
@@ -57,12 +56,11 @@ Result<Batches> fetch_batches(Cluster& cluster, const LogPlace& place, std::int3
   request.min_bytes = 1;
   request.max_wait_ms = wire::Millis{static_cast<std::int32_t>(to_millis(wait))};
   const NodeId leader = place.leader.value_or(cluster.leader(place.topic, place.partition));
-  const auto response = cluster.ask<wire::FetchResponse>(leader, request, last_with_names);
-  if (!response) return response.error();
-  TRY(check(response->error_code, place.topic));
-  if (response->topics.empty() || response->topics[0].partitions.empty())
+  const auto response = TAKE(cluster.ask<wire::FetchResponse>(leader, request, last_with_names));
+  TRY(check(response.error_code, place.topic));
+  if (response.topics.empty() || response.topics[0].partitions.empty())
     return Error{Code::timeout, place.topic + ": the broker throttles this client"};
-  return batches_in(response->topics[0].partitions[0], place);
+  return batches_in(response.topics[0].partitions[0], place);
 }
 
 }  // namespace edgelog::ops

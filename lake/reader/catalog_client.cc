@@ -43,11 +43,10 @@ class CatalogBucket final : public bucket::Bucket {
   bucket::Answer<bucket::Page> list(std::string_view prefix, std::string_view after,
                                     const bucket::Limits& limits) override {
     const auto answer =
-        request(fmt::format("{}?prefix={}&after={}", bucket::percent_encode(root_, true),
-                            bucket::percent_encode(prefix, false), bucket::percent_encode(after, false)),
-                limits);
-    if (!answer) return answer.error();
-    std::string_view lines = answer->bytes;
+        TAKE(request(fmt::format("{}?prefix={}&after={}", bucket::percent_encode(root_, true),
+                                 bucket::percent_encode(prefix, false), bucket::percent_encode(after, false)),
+                     limits));
+    std::string_view lines = answer.bytes;
     bucket::Page page{{}, std::string(text::take_until(lines, '\n'))};
     while (!lines.empty()) {
       const auto size = text::number_in<std::uint64_t>(text::take_until(lines, ' '));
@@ -58,9 +57,8 @@ class CatalogBucket final : public bucket::Bucket {
     return page;
   }
   bucket::Answer<bucket::Info> head(std::string_view key, const bucket::Limits& limits) override {
-    const auto page = list(key, {}, limits);
-    if (!page) return page.error();
-    if (!page->objects.empty() && page->objects[0].key == key) return page->objects[0];
+    const auto page = TAKE(list(key, {}, limits));
+    if (!page.objects.empty() && page.objects[0].key == key) return page.objects[0];
     return failure(std::string(key) + " is missing", bucket::Kind::missing);
   }
   const std::string& url() const override { return origin_; }
@@ -127,9 +125,8 @@ Status check_announced(const Cluster& cluster, const std::string& url) {
 }
 
 Result<TableView> read_view(const lake::Folder& folder, const Uuid& topic_id) {
-  const auto answer = folder.get(std::string(view_prefix) + text::hex(as_text(topic_id)));
-  if (!answer) return answer.error();
-  auto view = decode_view(*answer);
+  const auto answer = TAKE(folder.get(std::string(view_prefix) + text::hex(as_text(topic_id))));
+  auto view = decode_view(answer);
   if (!view) return Error{Code::corrupt, folder.url("") + ": " + view.error().what};
   const lake::Columns fixed = lake::fixed_columns();
   if (std::ranges::mismatch(fixed, view->metadata.columns).in1 != fixed.end())
@@ -143,9 +140,8 @@ Result<RemoteTable> open_table_at(const Cluster& cluster, const std::string& url
   lake::Folder folder{catalog.get(), lake::topic_prefix(topic.name), {first_answer_timeout}};
   TRY(folder.get(newest_version_name));  // Unlike the view, it is quick however large the table is.
   folder.limits.timeout = file_timeout;
-  auto view = read_view(folder, topic.id);
-  if (!view) return view.error();
-  return RemoteTable{std::move(*view), catalog, folder};
+  auto view = TAKE(read_view(folder, topic.id));
+  return RemoteTable{std::move(view), catalog, folder};
 }
 
 template <class Opened>

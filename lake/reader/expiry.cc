@@ -43,9 +43,8 @@ std::set<std::int64_t> first_times_ms(Cluster& cluster, const std::vector<Partit
 }
 
 Result<std::int64_t> expired_in_log_ms(Cluster& cluster, const std::string& topic, Retention& retention) {
-  const auto partitions = read_partitions(cluster, topic);
-  TRY(partitions);
-  if (std::ranges::all_of(*partitions, [](const PartitionInLog& log) { return log.range.from == 0; }))
+  const auto partitions = TAKE(read_partitions(cluster, topic));
+  if (std::ranges::all_of(partitions, [](const PartitionInLog& log) { return log.range.from == 0; }))
     return std::int64_t{0};
   retention = retention_of(cluster, topic);
   const auto marked_ms = read_expiry_mark(cluster.options(), topic);
@@ -54,7 +53,7 @@ Result<std::int64_t> expired_in_log_ms(Cluster& cluster, const std::string& topi
   const std::int64_t until_ms = std::max(*marked_ms, retention.ms < 0 ? 0 : now_ms - retention.ms - asking_ms_max);
   if (until_ms > 0 && retention.bytes < 0) return until_ms;
   // Only the events can tell. A limit of the size cuts each partition at a time of its own, and empties none.
-  const std::set<std::int64_t> firsts_ms = first_times_ms(cluster, *partitions);
+  const std::set<std::int64_t> firsts_ms = first_times_ms(cluster, partitions);
   if (firsts_ms.empty()) return until_ms > 0 ? until_ms : now_ms;
   return std::clamp(retention.bytes < 0 ? *firsts_ms.begin() : *firsts_ms.rbegin(), until_ms,
                     std::max(until_ms, now_ms));
@@ -99,11 +98,10 @@ Result<std::optional<MissingPeriod>> expired_period(Cluster& cluster, const Arch
   if (!state.table && std::ranges::count(state.missing, MissingPeriod::Kind::deleted, &MissingPeriod::kind) > 0)
     return none;
   Retention of_log;
-  const auto in_log_ms = expired_in_log_ms(cluster, state.topic, of_log);
-  TRY(in_log_ms);
+  const auto in_log_ms = TAKE(expired_in_log_ms(cluster, state.topic, of_log));
   const std::int64_t until_ms =
-      state.table ? std::min(*in_log_ms, std::max(reach_of_late_table_ms(state, of_log), dropped_or_hidden_ms(state)))
-                  : *in_log_ms;
+      state.table ? std::min(in_log_ms, std::max(reach_of_late_table_ms(state, of_log), dropped_or_hidden_ms(state)))
+                  : in_log_ms;
   if (until_ms <= 0 || named_ms >= until_ms) return none;
   return std::optional(MissingPeriod{MissingPeriod::Kind::expired, INT64_MIN, until_ms,
                                      missing_sentence(state.topic, INT64_MIN, until_ms),

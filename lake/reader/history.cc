@@ -10,16 +10,13 @@
 namespace edgelog::ops {
 
 Result<History> History::open(Cluster& cluster, const std::string& topic, lake::Selection selection, Prefer prefer) {
-  auto archive = Archive::open(cluster, topic, std::move(selection), prefer);
-  TRY(archive);
-  MissingPeriods missing = archive->state().missing;
-  const auto expired = expired_period(cluster, *archive);
-  TRY(expired);
-  if (*expired) add_missing(missing, **expired);
-  const auto imports = unstored_imports(cluster.options(), *archive);
-  TRY(imports);
-  for (const MissingPeriod& period : *imports) add_missing(missing, period);
-  return History(std::move(*archive), std::move(missing));
+  auto archive = TAKE(Archive::open(cluster, topic, std::move(selection), prefer));
+  MissingPeriods missing = archive.state().missing;
+  const auto expired = TAKE(expired_period(cluster, archive));
+  if (expired) add_missing(missing, *expired);
+  const auto imports = TAKE(unstored_imports(cluster.options(), archive));
+  for (const MissingPeriod& period : imports) add_missing(missing, period);
+  return History(std::move(archive), std::move(missing));
 }
 
 // The log is searched by timestamps. A device's clock may be ahead of its agent's, and that of the timestamp's. A late
@@ -49,12 +46,11 @@ Status History::unpack(Bytes batches, const Range& range, const Reader::Visit& v
 }
 
 Status History::read_log(Cluster& cluster, std::vector<sites::Tag> tags, const Reader::Visit& visit) const {
-  auto ranges = log_ranges(cluster);
-  TRY(ranges);
+  auto ranges = TAKE(log_ranges(cluster));
   Reader reader = log_reader(cluster, std::move(tags));
   bool goes_on = true;
   const Reader::Visit once = [&](const EventView& event) { return goes_on = archive_.repeats(event) || visit(event); };
-  for (Range& range : *ranges)
+  for (Range& range : ranges)
     while (goes_on && range.size() > 0) TRY(reader.read_retrying(archive_.state().topic, range, once));
   if (reader.was_overtaken())
     return Error{Code::timeout, "retention has deleted events while they were read; try again"};

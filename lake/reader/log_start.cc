@@ -26,14 +26,12 @@ std::optional<std::int64_t> only_retention_ms(Cluster& cluster, const std::strin
 }  // namespace
 
 Result<std::vector<PartitionInLog>> read_partitions(Cluster& cluster, const std::string& topic) {
-  const auto starts = offsets_at(cluster, topic, at_start);
-  if (!starts) return starts.error();
-  const auto ends = ends_with_epochs(cluster, topic);
-  if (!ends) return ends.error();
+  const auto starts = TAKE(offsets_at(cluster, topic, at_start));
+  const auto ends = TAKE(ends_with_epochs(cluster, topic));
   std::vector<PartitionInLog> partitions;
-  for (std::size_t i = 0; i < std::min(starts->size(), ends->size()); ++i) {
-    const Range range{PartitionIndex{static_cast<std::int32_t>(i)}, (*starts)[i], (*ends)[i].offset};
-    partitions.push_back({topic, range, (*ends)[i].epoch});
+  for (std::size_t i = 0; i < std::min(starts.size(), ends.size()); ++i) {
+    const Range range{PartitionIndex{static_cast<std::int32_t>(i)}, starts[i], ends[i].offset};
+    partitions.push_back({topic, range, ends[i].epoch});
   }
   return partitions;
 }

@@ -56,14 +56,12 @@ void LogbookReading::learn_state(Logbook::Door& door, const Reading& latest, boo
 
 Status LogbookReading::plan_topic(Cluster& cluster, const std::string& topic) {
   const auto since = [&](std::int64_t ms) { return ranges_since(cluster, topic, ms > 0 ? ms : at_start); };
-  auto earlier = since(subject_.from_ms - look_back_ms - device_lead_ms_max);
-  TRY(earlier);
-  auto period = since(subject_.from_ms - device_lead_ms_max);
-  TRY(period);
-  for (std::size_t i = 0; i < std::min(earlier->size(), period->size()); ++i) (*earlier)[i].to = (*period)[i].from;
-  parts_.emplace_front(Part::Kind::period, topic, std::move(*period));
-  parts_.emplace_back(Part::Kind::before_period, topic, *earlier);
-  parts_.emplace_back(Part::Kind::only_in_lake, topic, std::move(*earlier));
+  auto earlier = TAKE(since(subject_.from_ms - look_back_ms - device_lead_ms_max));
+  auto period = TAKE(since(subject_.from_ms - device_lead_ms_max));
+  for (std::size_t i = 0; i < std::min(earlier.size(), period.size()); ++i) earlier[i].to = period[i].from;
+  parts_.emplace_front(Part::Kind::period, topic, std::move(period));
+  parts_.emplace_back(Part::Kind::before_period, topic, earlier);
+  parts_.emplace_back(Part::Kind::only_in_lake, topic, std::move(earlier));
   return Ok{};
 }
 
@@ -139,9 +137,8 @@ Result<bool> LogbookReading::read_part(Cluster& cluster, Part& part, Instant dea
 
 Status LogbookReading::read_until(Cluster& cluster, Instant deadline) {
   for (; !parts_.empty(); parts_.pop_front()) {
-    const auto is_read = read_part(cluster, parts_.front(), deadline);
-    if (!is_read) return is_read.error();
-    if (!*is_read) break;
+    const auto is_read = TAKE(read_part(cluster, parts_.front(), deadline));
+    if (!is_read) break;
   }
   return Ok{};
 }

@@ -117,9 +117,8 @@ void LookBack::keep(const History& history) {
 }
 
 Status LookBack::open_history(Cluster& cluster) {
-  const auto history = History::open(cluster, topic_, selection_, Prefer::log);
-  TRY(history);
-  keep(*history);
+  const auto history = TAKE(History::open(cluster, topic_, selection_, Prefer::log));
+  keep(history);
   return Ok{};
 }
 

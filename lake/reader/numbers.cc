@@ -26,13 +26,11 @@ class NumberReader {
   }
 
   Status read(const lake::DataFile& file) {
-    const auto pieces = archive_.pieces(file);
-    if (!pieces) return pieces.error();
-    for (const lake::Piece& piece : *pieces) {
+    const auto pieces = TAKE(archive_.pieces(file));
+    for (const lake::Piece& piece : pieces) {
       if (!may_have_numbers(piece)) continue;
-      const auto rows = archive_.read(piece, columns_of(piece));
-      if (!rows) return rows.error();
-      visit_rows(*rows);
+      const auto rows = TAKE(archive_.read(piece, columns_of(piece)));
+      visit_rows(rows);
     }
     return Ok{};
   }

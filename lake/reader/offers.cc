@@ -82,32 +82,30 @@ Result<NodeId> leader_of_offers(Cluster& cluster) {
   wire::MetadataRequest request;
   request.allow_auto_topic_creation = false;
   request.topics.emplace().push_back({{}, std::string(lakes_topic)});
-  const auto response = cluster.ask<wire::MetadataResponse>(Cluster::any_node, request, client::metadata_version_max);
-  if (!response) return response.error();
-  if (response->topics.empty()) return Error{Code::not_found, lakes_topic};
-  const wire::ErrorCode code = response->topics[0].error_code;
+  const auto response =
+      TAKE(cluster.ask<wire::MetadataResponse>(Cluster::any_node, request, client::metadata_version_max));
+  if (response.topics.empty()) return Error{Code::not_found, lakes_topic};
+  const wire::ErrorCode code = response.topics[0].error_code;
   if (code == wire::ErrorCode::topic_authorization_failed) return Error{Code::denied, lakes_topic};
   if (code != wire::ErrorCode::unknown_topic_or_partition) TRY(check(code, lakes_topic));
-  if (response->topics[0].partitions.empty()) return Error{Code::not_found, lakes_topic};
-  return response->topics[0].partitions[0].leader_id;
+  if (response.topics[0].partitions.empty()) return Error{Code::not_found, lakes_topic};
+  return response.topics[0].partitions[0].leader_id;
 }
 
 // The topic is only compacted, so it begins at offset 0.
 Status fetch_offers(Cluster& cluster, OffersByLake& offers) {
-  const auto leader = leader_of_offers(cluster);
-  if (!leader) return leader.error();
+  const auto leader = TAKE(leader_of_offers(cluster));
   bool has_all = true;
   const auto take = [&](std::int64_t, std::int64_t, const record::RecordView& one) {
     has_all = take_offer(one, offers) && has_all;
   };
-  LogPlace place{lakes_topic, PartitionIndex{0}, 0, *leader};
+  LogPlace place{lakes_topic, PartitionIndex{0}, 0, leader};
   for (std::int64_t end = 1; place.offset < end;) {
-    const auto batches = fetch_batches(cluster, place, 1 << 20);
-    if (!batches) return batches.error();
-    if (batches->all.empty()) break;
-    TRY(batches->visit_records(take));
-    place.offset = std::max(place.offset + 1, batches->all.back().header.next_offset().value());
-    end = batches->high_watermark;
+    const auto batches = TAKE(fetch_batches(cluster, place, 1 << 20));
+    if (batches.all.empty()) break;
+    TRY(batches.visit_records(take));
+    place.offset = std::max(place.offset + 1, batches.all.back().header.next_offset().value());
+    end = batches.high_watermark;
   }
   if (has_all) return Ok{};
   return Error{Code::invalid, fmt::format("{} announces more than {} lakes; check who may write it, and delete it, so "

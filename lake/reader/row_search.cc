@@ -45,12 +45,10 @@ class Window {
   const Range& range() const { return range_; }
 
   Status read(const lake::DataFile& file) {
-    const auto pieces = archive_.pieces(file);
-    if (!pieces) return pieces.error();
-    for (const lake::Piece& piece : *pieces) {
-      const auto rows = archive_.read(piece, maker_.needed(), range_);
-      if (!rows) return rows.error();
-      for (std::size_t i = 0; i < rows->count; ++i) consider(*rows, search_.newest_first ? rows->count - 1 - i : i);
+    const auto pieces = TAKE(archive_.pieces(file));
+    for (const lake::Piece& piece : pieces) {
+      const auto rows = TAKE(archive_.read(piece, maker_.needed(), range_));
+      for (std::size_t i = 0; i < rows.count; ++i) consider(rows, search_.newest_first ? rows.count - 1 - i : i);
     }
     return Ok{};
   }
@@ -101,9 +99,8 @@ struct FileOffsets {
 Result<std::vector<FileOffsets>> files_in(const Archive& archive, const Search& search, const Range& range) {
   std::vector<FileOffsets> files;
   for (const lake::DataFile& file : archive.files()) {
-    const auto offsets = archive.offsets_in(file, range);
-    if (!offsets) return offsets.error();
-    if (offsets->size() > 0) files.push_back({&file, *offsets});
+    const auto offsets = TAKE(archive.offsets_in(file, range));
+    if (offsets.size() > 0) files.push_back({&file, offsets});
   }
   const auto rank = [&](const FileOffsets& one) { return search.newest_first ? -one.offsets.to : one.offsets.from; };
   std::ranges::stable_sort(files, {}, rank);
@@ -140,17 +137,16 @@ Result<EarlierEvents::Step> search_rows(const Archive& archive, const Search& se
   ASSERT(range.size() > 0);
   Range in_lake = range;
   if (!is_lost(range.partition)) in_lake.to = std::min(range.to, archive.cut(range.partition));
-  const auto files = in_lake.size() > 0 ? files_in(archive, search, in_lake) : std::vector<FileOffsets>();
-  if (!files) return files.error();
-  Window window(archive, search, step_through(*files, search, range), bytes_max);
-  for (const auto& [file, offsets] : *files)
+  const auto files = TAKE(in_lake.size() > 0 ? files_in(archive, search, in_lake) : std::vector<FileOffsets>());
+  Window window(archive, search, step_through(files, search, range), bytes_max);
+  for (const auto& [file, offsets] : files)
     if (overlap(offsets, window.range())) TRY(window.read(*file));
   if (search.newest_first)
     range.to = window.range().from;
   else
     range.from = window.range().to;
   EarlierEvents::Step step{window.take(), std::nullopt};
-  step.reached_ms = step.found.empty() ? first_time_in(*files, search, range) : step.found.back().time_ms;
+  step.reached_ms = step.found.empty() ? first_time_in(files, search, range) : step.found.back().time_ms;
   return step;
 }
 

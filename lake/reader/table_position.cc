@@ -35,21 +35,20 @@ Status follow_restore(Cluster& cluster, const PartitionInLog& log, lake::Positio
   const std::int64_t epoch = log.epoch.value();
   if (position.epoch < 0 || position.epoch >= epoch) return Ok{};
   const LeaderEpoch read_in{static_cast<std::int32_t>(position.epoch)};
-  const auto fork = end_of_epoch(cluster, log.topic, log.range.partition, read_in);
-  if (!fork) return fork.error();
+  const auto fork = TAKE(end_of_epoch(cluster, log.topic, log.range.partition, read_in));
   Result<LastRecord> last = LastRecord::other;
-  if (*fork >= 0 && position.last >= *fork)
+  if (fork >= 0 && position.last >= fork)
     TRY(cluster.retrying([&]() -> Status {
       last = compare_last_record(cluster, log, position);
       return last ? Status(Ok{}) : last.error();
     }));
-  const refill::LogFacts facts{.fork = *fork, .same_record = *last == LastRecord::same};
+  const refill::LogFacts facts{.fork = fork, .same_record = *last == LastRecord::same};
   if (refill::resume({position.next, position.last}, facts).kind != refill::Resumption::restored) return Ok{};
 
-  lost.push_back({log.range.partition.value(), *fork, position.next, position.epoch, epoch, io::wall_now().value()});
+  lost.push_back({log.range.partition.value(), fork, position.next, position.epoch, epoch, io::wall_now().value()});
   refill::LostReads reads(position.lost_reads);
-  reads.add({position.epoch, epoch, *fork, position.next});
-  position = {.next = *fork, .epoch = epoch, .lost_reads = reads.text()};
+  reads.add({position.epoch, epoch, fork, position.next});
+  position = {.next = fork, .epoch = epoch, .lost_reads = reads.text()};
   return Ok{};
 }
 

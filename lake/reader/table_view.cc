@@ -39,9 +39,8 @@ std::string encode_view(const TableView& view) {
 
 Result<TableView> decode_view(std::string_view bytes) {
   const auto version = text::number_in<std::int64_t>(text::take_until(bytes, '\n'));
-  auto metadata = lake::decode_metadata(text::take_until(bytes, '\n'), version);
-  if (!metadata) return metadata.error();
-  TableView view{std::move(*metadata), {}};
+  auto metadata = TAKE(lake::decode_metadata(text::take_until(bytes, '\n'), version));
+  TableView view{std::move(metadata), {}};
   for (const lake::Spec spec : specs_in_view) {
     const auto size = text::number_in<std::size_t>(text::take_until(bytes, '\n'));
     const auto files = lake::decode_manifest(bytes.substr(0, size), spec);

@@ -92,9 +92,8 @@ Status Accountant::check_month(const FileList& gone, const FileList& added) {
   for (const DataFile* file : added) rows += file->rows;
   for (Share share{0, static_cast<std::uint64_t>(rows / identities_max + 1)}; share.index < share.count;
        ++share.index) {
-    const auto in_source = identities_in(source, added, share);
-    if (!in_source) return in_source.error();
-    for (const DataFile* file : gone) TRY(check_file(*file, *in_source, share));
+    const auto in_source = TAKE(identities_in(source, added, share));
+    for (const DataFile* file : gone) TRY(check_file(*file, in_source, share));
   }
   return Ok{};
 }
@@ -108,15 +107,13 @@ std::int64_t replaced_between(const Progress& earlier, const Progress& later) {
 }  // namespace
 
 Result<std::optional<TableFiles>> load_table_files(const Folder& folder) {
-  auto newest = load_newest(*folder.bucket, folder.prefix, folder.limits);
-  if (!newest) return newest.error();
-  std::optional<Version>& version = *newest;
+  auto newest = TAKE(load_newest(*folder.bucket, folder.prefix, folder.limits));
+  std::optional<Version>& version = newest;
   if (!version) return std::optional<TableFiles>();
   std::vector<Snapshot>& snapshots = version->metadata.snapshots;
   snapshots.erase(snapshots.begin(), snapshots.end() - 1);
-  auto contents = folder.read_contents(version->metadata);
-  if (!contents) return contents.error();
-  return std::optional(TableFiles{folder, std::move(version->metadata), std::move(*contents)});
+  auto contents = TAKE(folder.read_contents(version->metadata));
+  return std::optional(TableFiles{folder, std::move(version->metadata), std::move(contents)});
 }
 
 Result<Removals> account_for_rows(const TableFiles& copy, const TableFiles& source,

@@ -53,9 +53,8 @@ Status TableCopier::run() {
 Status TableCopier::copy_version(const TableFiles& source) {
   const auto listed = from_.list(), present = to_.list();
   if (!listed || !present) return (listed ? present : listed).error();
-  const auto missing = from_.find_missing(source.contents, *listed);
-  if (!missing) return missing.error();
-  if (!missing->empty()) return Error{Code::not_found, from_.url(missing->front()) + " is missing; " + from_.remedy()};
+  const auto missing = TAKE(from_.find_missing(source.contents, *listed));
+  if (!missing.empty()) return Error{Code::not_found, from_.url(missing.front()) + " is missing; " + from_.remedy()};
   const auto copy = load_table_files(to_);
   const bool has_foreign_files = std::ranges::any_of(*present, [&](const auto& object) {
     return object.first.ends_with(".parquet") &&
@@ -85,27 +84,25 @@ Status TableCopier::check_removals(const TableFiles& copy, const TableFiles& sou
                                "erasures --repeat`",
                                id)};
   const bool has_news = source.metadata.progress.erased != copy.metadata.progress.erased;
-  const auto requests = has_news ? load_requests(*from_.bucket) : Result<std::vector<Request>>(std::vector<Request>());
-  if (!requests) return requests.error();
+  const auto requests =
+      TAKE(has_news ? load_requests(*from_.bucket) : Result<std::vector<Request>>(std::vector<Request>()));
   const auto removals =
-      account_for_rows(copy, source, *requests, options_.retention_of(outcome_.name, source.metadata.progress));
-  if (!removals) return removals.error();
-  if (removals->unexplained > 0)
+      TAKE(account_for_rows(copy, source, requests, options_.retention_of(outcome_.name, source.metadata.progress)));
+  if (removals.unexplained > 0)
     return Error{
         Code::invalid,
         fmt::format("the copy has {} rows that the lake lacks, although they were neither erased nor expired. Put the "
                     "lake back from {}, or keep that copy and copy to another destination",
-                    removals->unexplained, to_.url(""))};
-  outcome_.removed = *removals;
+                    removals.unexplained, to_.url(""))};
+  outcome_.removed = removals;
   return Ok{};
 }
 
 // A file is decoded first, so that damage never replaces the good files that were merged into it.
 Status TableCopier::send(const TableFiles& source, const DataFile& file) {
-  const auto bytes = from_.get(file.name);
-  if (!bytes) return bytes.error();
-  TRY(verify_file(from_, source.metadata.columns, file, *bytes));
-  TRY(to_.put(file.name, *bytes));
+  const auto bytes = TAKE(from_.get(file.name));
+  TRY(verify_file(from_, source.metadata.columns, file, bytes));
+  TRY(to_.put(file.name, bytes));
   ++outcome_.files;
   outcome_.bytes += file.bytes;
   options_.on_progress(outcome_);
@@ -114,10 +111,9 @@ Status TableCopier::send(const TableFiles& source, const DataFile& file) {
 
 // Iceberg's addresses are absolute, so the copy gets manifests of its own.
 Status TableCopier::publish(const TableFiles& source) {
-  const auto versions = list_versions(*to_.bucket, to_.prefix);
-  if (!versions) return versions.error();
+  const auto versions = TAKE(list_versions(*to_.bucket, to_.prefix));
   Table table = Table::restart(to_, source.metadata,
-                               std::max(source.metadata.version, versions->empty() ? 1 : versions->back() + 1));
+                               std::max(source.metadata.version, versions.empty() ? 1 : versions.back() + 1));
   Change change;
   for (const DataFile* file : source.contents.files()) change.added.push_back(*file);
   TRY(table.commit(std::move(change), source.metadata.clock));
@@ -130,17 +126,15 @@ Status TableCopier::publish(const TableFiles& source) {
 }
 
 Status copy_requests(bucket::Bucket& source, bucket::Bucket& destination) {
-  const auto requests = load_requests(source);
-  if (!requests) return requests.error();
-  for (const Request& request : *requests)
+  const auto requests = TAKE(load_requests(source));
+  for (const Request& request : requests)
     if (!destination.head(request_key(request.id))) TRY(store_request(destination, request));
   return Ok{};
 }
 
 Status copy_gaps(bucket::Bucket& source, bucket::Bucket& destination, WallMillis now) {
-  const auto gaps = load_gaps({&source, gaps_prefix});
-  if (!gaps) return gaps.error();
-  return store_gaps({&destination, gaps_prefix, {}, false}, *gaps, false, now);
+  const auto gaps = TAKE(load_gaps({&source, gaps_prefix}));
+  return store_gaps({&destination, gaps_prefix, {}, false}, gaps, false, now);
 }
 
 }  // namespace
@@ -156,10 +150,9 @@ Status copy_table(bucket::Bucket& source, bucket::Bucket& destination, const Cop
 
 Status copy_records_of(const std::string& table, bucket::Bucket& source, bucket::Bucket& destination, WallMillis now) {
   TRY(copy_requests(source, destination));
-  const auto all = load_gaps({&source, gaps_prefix});
-  if (!all) return all.error();
+  const auto all = TAKE(load_gaps({&source, gaps_prefix}));
   Gaps gaps;
-  for (const auto& [key, gap] : all->rows())
+  for (const auto& [key, gap] : all.rows())
     if (gap.topic.empty() || gap.topic == table) gaps.add(gap);
   gaps.drop(gaps_unreadable);
   return gaps.rows().empty() ? Ok{} : store_gaps({&destination, gaps_prefix}, gaps, true, now);

@@ -40,13 +40,11 @@ Result<std::string> Stocktaker::get_if_there(const std::string& name) const {
 }
 
 Status Stocktaker::find_version() {
-  const auto versions = list_versions(*folder.bucket, folder.prefix);
-  if (!versions) return versions.error();
-  found.highest_version = versions->empty() ? 0 : versions->back();
-  for (auto version = versions->rbegin(); version != versions->rend() && !found.has_version; ++version) {
-    const auto json = get_if_there(version_key("", *version).substr(1));
-    if (!json) return json.error();
-    auto metadata = decode_metadata(*json, *version);
+  const auto versions = TAKE(list_versions(*folder.bucket, folder.prefix));
+  found.highest_version = versions.empty() ? 0 : versions.back();
+  for (auto version = versions.rbegin(); version != versions.rend() && !found.has_version; ++version) {
+    const auto json = TAKE(get_if_there(version_key("", *version).substr(1)));
+    auto metadata = decode_metadata(json, *version);
     if (!metadata && metadata.error().code == Code::unsupported) return metadata.error();
     found.has_version = static_cast<bool>(metadata);
     if (metadata) found.metadata = std::move(*metadata);
@@ -68,17 +66,14 @@ Status Stocktaker::check_named_files() {
   const auto contents = folder.read_contents(found.metadata);
   if (!contents && !is_damage(contents.error())) return contents.error();
   if (!contents) found.lost_metadata = true;
-  const auto list = get_if_there(found.metadata.snapshots.back().list);
-  if (!list) return list.error();
-  const std::vector<Manifest> manifests = decode_manifest_list(*list, true).value_or(std::vector<Manifest>());
+  const auto list = TAKE(get_if_there(found.metadata.snapshots.back().list));
+  const std::vector<Manifest> manifests = decode_manifest_list(list, true).value_or(std::vector<Manifest>());
   for (const Manifest& manifest : manifests) {
-    const auto bytes = get_if_there(manifest.name);
-    if (!bytes) return bytes.error();
-    const std::vector<DataFile> files = decode_manifest(*bytes, manifest.spec).value_or(std::vector<DataFile>());
+    const auto bytes = TAKE(get_if_there(manifest.name));
+    const std::vector<DataFile> files = decode_manifest(bytes, manifest.spec).value_or(std::vector<DataFile>());
     for (const DataFile& file : files) {
-      const auto intact = is_intact(file, found.metadata.columns);
-      if (!intact) return intact.error();
-      (*intact ? found.intact : found.lost).push_back(file);
+      const auto intact = TAKE(is_intact(file, found.metadata.columns));
+      (intact ? found.intact : found.lost).push_back(file);
     }
   }
   return Ok{};
@@ -90,22 +85,20 @@ Status Stocktaker::take_stray(const DataFile& file) {
   if (!own) return is_damage(own.error()) ? Status(Ok{}) : own.error();
   Columns columns = found.metadata.columns;
   if (own->size() > columns.size()) columns.insert(columns.end(), own->begin() + std::ssize(columns), own->end());
-  const auto intact = is_intact(file, columns);
-  if (!intact) return intact.error();
-  if (!*intact) return Ok{};
+  const auto intact = TAKE(is_intact(file, columns));
+  if (!intact) return Ok{};
   found.metadata.columns = std::move(columns);
   found.strays.push_back(file);
   return Ok{};
 }
 
 Status Stocktaker::find_strays() {
-  const auto listed = folder.list();
-  if (!listed) return listed.error();
+  const auto listed = TAKE(folder.list());
   std::set<std::string> named;
   for (const auto* files : {&found.intact, &found.lost})
     for (const DataFile& file : *files) named.insert(file.name);
   std::vector<DataFile> files;
-  for (const auto& [name, size] : *listed)
+  for (const auto& [name, size] : listed)
     if (name.starts_with("data/") && name.ends_with(".parquet") && !named.contains(name))
       files.push_back({name, 0, size});
   std::ranges::sort(files, std::greater(), upload_order);

@@ -46,12 +46,11 @@ class KnownRows {
 // Nothing if the table has obeyed a request that is no longer stored, since any stray row could be an erased one.
 Result<std::optional<std::vector<Erasure>>> erasures_for(bucket::Bucket& bucket, const std::string& topic,
                                                          const Inventory& inventory) {
-  const auto requests = load_requests(bucket);
-  if (!requests) return requests.error();
+  const auto requests = TAKE(load_requests(bucket));
   const auto& obeyed = inventory.metadata.progress.erased;
   std::vector<Erasure> erasures;
   std::size_t found = 0;
-  for (const Request& request : *requests) {
+  for (const Request& request : requests) {
     const auto erased = obeyed.find(request.id);
     const bool is_obeyed = erased != obeyed.end();
     found += is_obeyed ? 1 : 0;
@@ -135,17 +134,16 @@ Result<RepairPlan> Repair::salvage(const Inventory& inventory, WallMillis now, c
   for (const DataFile& file : inventory.lost) plan.lost_files.push_back(file.name);
   for (const DataFile& file : inventory.intact) plan.kept_rows += file.rows;
   if (plan.is_whole) return plan;
-  const auto erasures = erasures_for(*folder_.bucket, topic_, inventory);
-  if (!erasures) return erasures.error();
+  const auto erasures = TAKE(erasures_for(*folder_.bucket, topic_, inventory));
   const Columns& columns = inventory.metadata.columns;
-  Eraser eraser(erasures->value_or(std::vector<Erasure>()));
+  Eraser eraser(erasures.value_or(std::vector<Erasure>()));
   // The lost file may have had a correction, and a gap is better than a value that is wrong.
   const ResultColumns results(columns);
   const auto may_be_replaced = [&](const Rows& rows, std::size_t row) {
     return inventory.metadata.progress.replaced_rows > 0 && results.identity(rows, row).has_value();
   };
   for (const auto& [month, strays] : useful_strays(inventory, retention_of_(inventory.metadata.progress))) {
-    if (!*erasures) break;
+    if (!erasures) break;
     KnownRows known(columns);
     for (const DataFile& file : inventory.intact)
       if (month_folder_of(file) == month)
@@ -174,24 +172,21 @@ Result<RepairPlan> Repair::salvage(const Inventory& inventory, WallMillis now, c
 }
 
 Result<RepairPlan> Repair::plan(WallMillis now) {
-  const auto inventory = take_inventory(folder_, checked_, going_on_);
-  if (!inventory) return inventory.error();
-  return salvage(*inventory, now, [](const Rows&, std::int64_t) { return Status(Ok{}); });
+  const auto inventory = TAKE(take_inventory(folder_, checked_, going_on_));
+  return salvage(inventory, now, [](const Rows&, std::int64_t) { return Status(Ok{}); });
 }
 
 Result<RepairPlan> Repair::perform(const RepairPlan& agreed, WallMillis now, std::uint64_t seed) {
-  auto inventory = take_inventory(folder_, checked_, going_on_);
-  if (!inventory) return inventory.error();
-  if (!inventory->has_version) inventory->metadata.clock = now;
+  auto inventory = TAKE(take_inventory(folder_, checked_, going_on_));
+  if (!inventory.has_version) inventory.metadata.clock = now;
   const auto first_upload = static_cast<std::int64_t>((seed % 1'000'000 + 1) * 1'000'000);
-  Table table = Table::restart(folder_, inventory->metadata, inventory->highest_version + 1, first_upload);
-  Change change{.added = inventory->intact};
-  Progress progress = inventory->metadata.progress;
-  auto done = salvage(*inventory, now, [&](Rows rows, std::int64_t stored_ms) -> Status {
+  Table table = Table::restart(folder_, inventory.metadata, inventory.highest_version + 1, first_upload);
+  Change change{.added = inventory.intact};
+  Progress progress = inventory.metadata.progress;
+  auto done = salvage(inventory, now, [&](Rows rows, std::int64_t stored_ms) -> Status {
     move_past(rows, progress);
-    const auto files = upload_rows(table, inventory->metadata.columns, std::move(rows), stored_ms, going_on_);
-    if (!files) return files.error();
-    change.added.insert(change.added.end(), files->begin(), files->end());
+    const auto files = TAKE(upload_rows(table, inventory.metadata.columns, std::move(rows), stored_ms, going_on_));
+    change.added.insert(change.added.end(), files.begin(), files.end());
     return Ok{};
   });
   if (!done || done->is_whole) return done;
@@ -201,7 +196,7 @@ Result<RepairPlan> Repair::perform(const RepairPlan& agreed, WallMillis now, std
                  folder_.url("") + " has lost more files meanwhile, so nothing was changed; run the command again"};
   if (const std::optional<Gap>& gap = done->gap) {
     progress.repaired_at = now;
-    note_holes(*inventory, *gap, now, progress.eras);
+    note_holes(inventory, *gap, now, progress.eras);
     Gaps gaps;
     gaps.add(*gap);
     TRY(store_gaps({folder_.bucket, gaps_prefix}, gaps, true, now));

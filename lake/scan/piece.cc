@@ -22,10 +22,9 @@ Chunks neighbours(Chunks chunks) {
 
 Status read_neighbours(const Folder& folder, const Columns& columns, const Piece& piece, Chunks chunks, Rows& rows) {
   const std::uint64_t start = chunks.front()->offset;
-  const auto bytes = piece.file->get(folder, {start, end_of(*chunks.back()) - start});
-  if (!bytes) return bytes.error();
+  const auto bytes = TAKE(piece.file->get(folder, {start, end_of(*chunks.back()) - start}));
   for (const parquet::Chunk* chunk : chunks) {
-    const std::string_view own = std::string_view(*bytes).substr(chunk->offset - start, chunk->bytes);
+    const std::string_view own = std::string_view(bytes).substr(chunk->offset - start, chunk->bytes);
     auto cells = parquet::read_chunk(own, *piece.group, columns[chunk->column]);
     if (!cells) return unreadable(folder, piece.file->described, cells.error().what);
     rows.columns[chunk->column] = std::move(*cells);

@@ -27,15 +27,13 @@ struct ArrivalSearch {
   }
 
   Status read(const Folder& folder, const Columns& columns, const DataFile& file) {
-    auto opened = open_file(folder, columns, file, read_tail(folder, file));
-    if (!opened) return opened.error();
-    const auto shared = std::make_shared<const OpenFile>(std::move(*opened));
+    auto opened = TAKE(open_file(folder, columns, file, read_tail(folder, file)));
+    const auto shared = std::make_shared<const OpenFile>(std::move(opened));
     for (const parquet::Group& group : shared->footer.groups) {
       if (!may_be_in(group)) continue;
       const auto rows =
-          read_piece(folder, columns, {shared, &group}, {fixed::partition, fixed::offset, fixed::arrival_time});
-      if (!rows) return rows.error();
-      take(*rows);
+          TAKE(read_piece(folder, columns, {shared, &group}, {fixed::partition, fixed::offset, fixed::arrival_time}));
+      take(rows);
     }
     return Ok{};
   }

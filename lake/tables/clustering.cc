@@ -33,10 +33,9 @@ Status Clustering::add(Rows run) {
   if (run.count == 0) return Ok{};
   sort_by_month(run, WithinSite::by_device_and_time);
   const std::string file = packed_in_slices(columns_, run);
-  auto footer = parquet::read_footer(file, columns_);
-  if (!footer) return footer.error();
+  auto footer = TAKE(parquet::read_footer(file, columns_));
   std::size_t row = 0;
-  for (const parquet::Group& group : footer->groups) {
+  for (const parquet::Group& group : footer.groups) {
     const std::int64_t time = run.cell(fixed::event_time, row).value_or(0);
     slices_.push_back({{name_in(run, fixed::site, row), name_in(run, fixed::device, row), time},
                        runs_.size(),
@@ -45,7 +44,7 @@ Status Clustering::add(Rows run) {
     row += group.rows;
   }
   ASSERT(row == run.count);
-  runs_.push_back({std::move(footer->used), {}});
+  runs_.push_back({std::move(footer.used), {}});
   run = {};
   held_bytes_ += file.size();
   return held_bytes_ < held_bytes_max ? Ok{} : flush();

@@ -75,18 +75,16 @@ Result<std::vector<DataFile>> upload_rows(Table& table, const Columns& columns, 
     if (!going_on()) return stopping();
     FileMaker maker(columns, 0);
     maker.add(rows, part);
-    auto file = maker.upload(table, stored_ms);
-    if (!file) return file.error();
-    files.push_back(std::move(*file));
+    auto file = TAKE(maker.upload(table, stored_ms));
+    files.push_back(std::move(file));
   }
   return files;
 }
 
 Status read_file(const Folder& folder, const Columns& columns, const DataFile& file, Rows& rows,
                  const std::function<Status()>& each) {
-  const auto open = open_file(folder, columns, file, read_tail(folder, file));
-  if (!open) return open.error();
-  return read_groups(folder, columns, file, *open, rows, each);
+  const auto open = TAKE(open_file(folder, columns, file, read_tail(folder, file)));
+  return read_groups(folder, columns, file, open, rows, each);
 }
 
 Status visit_file(const Folder& folder, const Columns& columns, const DataFile& file,
@@ -100,19 +98,17 @@ Status visit_file(const Folder& folder, const Columns& columns, const DataFile& 
 
 Status verify_file(const Folder& folder, const Columns& columns, const DataFile& file, const std::string& bytes) {
   if (std::ssize(bytes) != file.bytes) return unreadable(folder, file, "its manifest states another size");
-  const auto open = open_file(folder, columns, file, bytes);
-  if (!open) return open.error();
+  const auto open = TAKE(open_file(folder, columns, file, bytes));
   Rows rows;
-  return read_groups(folder, columns, file, *open, rows, [&]() -> Status {
+  return read_groups(folder, columns, file, open, rows, [&]() -> Status {
     rows = {};
     return Ok{};
   });
 }
 
 Result<Columns> read_own_columns(const Folder& folder, const DataFile& file) {
-  const auto tail = read_tail(folder, file);
-  if (!tail) return tail.error();
-  return parquet::read_columns(*tail);
+  const auto tail = TAKE(read_tail(folder, file));
+  return parquet::read_columns(tail);
 }
 
 std::uint64_t row_identity(const Rows& rows, std::size_t row) {
@@ -130,9 +126,8 @@ Status rewrite(Table& table, const Columns& columns, const FileList& files, cons
   std::int64_t bytes = 0, stored_ms = 0;
   std::size_t count = 0;
   for (const DataFile* file : files) {
-    auto open = open_file(table.folder(), table.metadata().columns, *file, read_tail(table.folder(), *file));
-    if (!open) return open.error();
-    opened.push_back(std::move(*open));
+    auto open = TAKE(open_file(table.folder(), table.metadata().columns, *file, read_tail(table.folder(), *file)));
+    opened.push_back(std::move(open));
     bytes += file->bytes;
     count += static_cast<std::size_t>(file->rows);
     stored_ms = std::max(stored_ms, stored_ms_of(*file));
@@ -158,9 +153,8 @@ Status rewrite(Table& table, const Columns& columns, const FileList& files, cons
   TRY(clustering.flush());
   for (const DataFile* file : files) change.removed.insert(file->name);
   if (maker.empty()) return Ok{};
-  auto file = maker.upload(table, stored_ms);
-  if (!file) return file.error();
-  change.added.push_back(std::move(*file));
+  auto file = TAKE(maker.upload(table, stored_ms));
+  change.added.push_back(std::move(file));
   return Ok{};
 }
 

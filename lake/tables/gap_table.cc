@@ -90,23 +90,20 @@ void Gaps::shrink(std::size_t count) {
 }
 
 Result<Gaps> load_gaps(const Folder& folder) {
-  const auto newest = load_newest(*folder.bucket, folder.prefix, folder.limits);
-  if (!newest) return newest.error();
-  const std::optional<Version>& version = *newest;
+  const auto newest = TAKE(load_newest(*folder.bucket, folder.prefix, folder.limits));
+  const std::optional<Version>& version = newest;
   if (!version) return Gaps();
-  const auto contents = folder.read_contents(version->metadata);
-  if (!contents) return contents.error();
-  return read_gaps(folder, contents->files());
+  const auto contents = TAKE(folder.read_contents(version->metadata));
+  return read_gaps(folder, contents.files());
 }
 
 Status store_gaps(const Folder& folder, const Gaps& gaps, bool keeps_unreadable, WallMillis now) {
   const auto merged = [&](const Table& table) -> Result<Rows> {
-    auto all = read_gaps(folder, table.files());
-    if (!all) return all.error();
-    if (!keeps_unreadable) all->drop(gaps_unreadable);
-    all->merge(gaps);
-    all->shrink();
-    return rows_of_gaps(*all);
+    auto all = TAKE(read_gaps(folder, table.files()));
+    if (!keeps_unreadable) all.drop(gaps_unreadable);
+    all.merge(gaps);
+    all.shrink();
+    return rows_of_gaps(all);
   };
   return update_rows(folder, gap_columns(), merged, History::kept, now);
 }

@@ -12,13 +12,11 @@ constexpr const char* copies_prefix = "copies/";
 // By the rest of their keys.
 Result<std::map<std::string, std::string>> objects_below(bucket::Bucket& bucket, const std::string& prefix,
                                                          const bucket::Limits& limits) {
-  const auto listed = bucket::list_all(bucket, prefix, limits);
-  if (!listed) return listed.error();
+  const auto listed = TAKE(bucket::list_all(bucket, prefix, limits));
   std::map<std::string, std::string> objects;
-  for (const bucket::Info& info : *listed) {
-    auto object = bucket.get(info.key, {}, limits);
-    if (!object) return object.error();
-    objects[info.key.substr(prefix.size())] = std::move(object->bytes);
+  for (const bucket::Info& info : listed) {
+    auto object = TAKE(bucket.get(info.key, {}, limits));
+    objects[info.key.substr(prefix.size())] = std::move(object.bytes);
   }
   return objects;
 }
@@ -26,10 +24,9 @@ Result<std::map<std::string, std::string>> objects_below(bucket::Bucket& bucket,
 }  // namespace
 
 Result<std::vector<Request>> load_requests(bucket::Bucket& bucket, const bucket::Limits& limits) {
-  const auto objects = objects_below(bucket, request_key(""), limits);
-  if (!objects) return objects.error();
+  const auto objects = TAKE(objects_below(bucket, request_key(""), limits));
   std::vector<Request> requests;
-  for (const auto& [id, json] : *objects) {
+  for (const auto& [id, json] : objects) {
     auto request = decode_request(id, json);
     if (!request)
       return Error{Code::corrupt, bucket.url() + "/" + request_key(id) +
@@ -47,10 +44,9 @@ Status store_request(bucket::Bucket& bucket, const Request& request, const bucke
 }
 
 Result<std::vector<std::string>> load_copies(bucket::Bucket& bucket, const bucket::Limits& limits) {
-  const auto objects = objects_below(bucket, copies_prefix, limits);
-  if (!objects) return objects.error();
+  const auto objects = TAKE(objects_below(bucket, copies_prefix, limits));
   std::vector<std::string> urls;
-  for (const auto& [name, url] : *objects) urls.push_back(url);
+  for (const auto& [name, url] : objects) urls.push_back(url);
   return urls;
 }
 

@@ -48,13 +48,12 @@ bool lie_between(const Rows& rows, const Progress& before, const Progress& after
 
 Result<std::unique_ptr<TopicTable>> TopicTable::open(Folder folder, const TableRules& rules, const std::string& uuid,
                                                      WallMillis now, GoingOn going_on) {
-  auto table = Table::claim(
-      std::move(folder), {.columns = fixed_columns(), .by_month = true, .uuid = uuid, .history = rules.history}, now);
-  if (!table) return table.error();
+  auto table = TAKE(Table::claim(
+      std::move(folder), {.columns = fixed_columns(), .by_month = true, .uuid = uuid, .history = rules.history}, now));
   const Columns fixed = fixed_columns();
-  if (std::ranges::mismatch(fixed, table->metadata().columns).in1 != fixed.end() || !table->metadata().by_month)
-    return Error{Code::corrupt, table->folder().url("") + " is not the table of a topic; move it away"};
-  return std::unique_ptr<TopicTable>(new TopicTable(std::move(*table), rules, std::move(going_on)));
+  if (std::ranges::mismatch(fixed, table.metadata().columns).in1 != fixed.end() || !table.metadata().by_month)
+    return Error{Code::corrupt, table.folder().url("") + " is not the table of a topic; move it away"};
+  return std::unique_ptr<TopicTable>(new TopicTable(std::move(table), rules, std::move(going_on)));
 }
 
 TopicTable::TopicTable(Table table, const TableRules& rules, GoingOn going_on)
@@ -104,13 +103,12 @@ Status TopicTable::commit(WallMillis now) {
   if (!erasures_.empty()) erase_from_pending(Counting::all);
   if (!erasures_.empty()) note_missed_rows(now);
   const std::int64_t stored_ms = std::max(table_.age_ms(now), pending_.eras.start_ms());
-  auto files = upload_rows(table_, schema_.columns(), std::exchange(rows_, {}), stored_ms, going_on_);
-  if (!files) return files.error();
+  auto files = TAKE(upload_rows(table_, schema_.columns(), std::exchange(rows_, {}), stored_ms, going_on_));
   misfits_ = 0;
   change.columns = schema_.columns();
   note_expiry(now);
   change.progress = pending_;
-  change.added.insert(change.added.end(), files->begin(), files->end());
+  change.added.insert(change.added.end(), files.begin(), files.end());
   TRY(table_.commit(std::move(change), now));
   erasures_.clear();
   return Ok{};

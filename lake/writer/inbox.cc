@@ -41,11 +41,10 @@ void Inbox::forget() {
 }
 
 Status Inbox::load_stored() {
-  const auto stored = load_requests(store_, limits_);
-  if (!stored) return stored.error();
+  const auto stored = TAKE(load_requests(store_, limits_));
   requests_.clear();
   in_store_.clear();
-  for (const Request& request : *stored) {
+  for (const Request& request : stored) {
     requests_[request.id] = request;
     in_store_.insert(request.id);
   }
@@ -105,9 +104,8 @@ Status Inbox::update_store() {
 
 Status Inbox::send(const std::string& key, const std::string& value) {
   if (!writer_) {
-    auto writer = rdkafka::KafkaWriter::open(kafka_);
-    if (!writer) return writer.error();
-    writer_ = std::move(*writer);
+    auto writer = TAKE(rdkafka::KafkaWriter::open(kafka_));
+    writer_ = std::move(writer);
   }
   writer_->look_up(erasures_topic);
   Status sent = writer_->send(erasures_topic, key, value, {}, nullptr);
@@ -123,10 +121,9 @@ Status Inbox::send(const std::string& key, const std::string& value) {
 }
 
 Status Inbox::reply(const std::string& id, Reply reply) {
-  auto copies = load_copies(store_, limits_);
-  if (!copies) return copies.error();
+  auto copies = TAKE(load_copies(store_, limits_));
   reply.copies = tables_set_aside(store_.url(), requests_[id].topic);
-  std::ranges::move(*copies, std::back_inserter(reply.copies));
+  std::ranges::move(copies, std::back_inserter(reply.copies));
   TRY(send(reply_key(id, lake_), encode(reply)));
   replies_.insert(reply_key(id, lake_));
   LOG(info, "{}: request {} erased {} rows of {}", lake_, id, reply.rows, requests_[id].topic);

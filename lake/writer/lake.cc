@@ -193,9 +193,8 @@ bool Lake::has_to_begin() const {
 // A folder is created only for a lake that has never written, so that a lost mount is not taken for an empty lake.
 Status Lake::check_store() {
   if (!has_only_tables_) {
-    const auto committed = member_.committed();
-    if (!committed) return committed.error();
-    if (committed->empty()) TRY(bucket::prepare(around_.settings.store));
+    const auto committed = TAKE(member_.committed());
+    if (committed.empty()) TRY(bucket::prepare(around_.settings.store));
   }
   TRY(bucket::require_conditional_writes(around_.bucket, around_.limits));
   TRY(inbox_.load_stored());
@@ -205,9 +204,8 @@ Status Lake::check_store() {
 }
 
 Status Lake::discover_tables() {
-  const auto names = list_tables(around_.bucket, around_.limits);
-  if (!names) return names.error();
-  for (const std::string& name : *names) copies_.try_emplace(name, name, around_).first->second.note_stored();
+  const auto names = TAKE(list_tables(around_.bucket, around_.limits));
+  for (const std::string& name : names) copies_.try_emplace(name, name, around_).first->second.note_stored();
   misnamed_table_.clear();
   for (const auto& [name, retention] : around_.settings.table_retentions)
     if (!copies_.contains(name))
@@ -262,9 +260,8 @@ Status Lake::begin() {
 }
 
 Status Lake::hear_requests() {
-  const auto news = inbox_.catch_up();
-  if (!news) return news.error();
-  if (*news)
+  const auto news = TAKE(inbox_.catch_up());
+  if (news)
     for (auto& [topic, copy] : copies_) copy.look_at_requests();
   return Ok{};
 }
@@ -318,9 +315,8 @@ std::string Lake::problem() const {
 // The reader leaves closed tables out, so its lag would say that nothing waits.
 void Lake::count_backlog() {
   const auto count = [this]() -> Result<std::int64_t> {
-    const auto shown = member_.committed();
-    if (!shown) return shown.error();
-    stored_.insert(shown->begin(), shown->end());
+    const auto shown = TAKE(member_.committed());
+    stored_.insert(shown.begin(), shown.end());
     std::int64_t backlog = 0;
     for (const std::string& topic : around_.settings.topics) {
       const auto ends = around_.log.ends(topic);
@@ -361,45 +357,39 @@ void Lake::show_state() {
 
 Status run_lake(const Settings& settings, const rdkafka::KafkaSettings& kafka, rdkafka::LogReader& member,
                 connect::Report& report, const std::atomic<bool>& stop) {
-  const auto bucket = bucket::open(settings.store);
-  if (!bucket) return bucket.error();
+  const auto bucket = TAKE(bucket::open(settings.store));
   // A fetched record takes some 400 bytes however small it is, so the fetches are what bounds the memory.
   rdkafka::KafkaSettings reading = kafka;
   reading.properties.insert(reading.properties.begin(), {{"queued.max.messages.kbytes", "8192"},
                                                          {"fetch.max.bytes", "1048576"},
                                                          {"max.partition.fetch.bytes", "262144"}});
-  const auto reader = rdkafka::KafkaReader::open_alone(reading);
-  if (!reader) return reader.error();
-  auto log = SideReader::open(kafka, stop);
-  if (!log) return log.error();
+  const auto reader = TAKE(rdkafka::KafkaReader::open_alone(reading));
+  auto log = TAKE(SideReader::open(kafka, stop));
   keep_freed_memory();
-  const auto store = bucket::with_retries(*bucket);
-  Lake lake(settings, kafka, *store, member, **reader, *log, report, stop);
+  const auto store = bucket::with_retries(bucket);
+  Lake lake(settings, kafka, *store, member, *reader, log, report, stop);
   if (settings.union_read) {
-    const auto options = own_client_options(kafka);
-    if (!options) return options.error();
-    lake.record_senders(*options);
+    const auto options = TAKE(own_client_options(kafka));
+    lake.record_senders(options);
   }
   while (!stop) {
-    for (const Status& usable : {member.usable(), (*reader)->usable(), log->usable()}) TRY(usable);
+    for (const Status& usable : {member.usable(), reader->usable(), log.usable()}) TRY(usable);
     TRY(lake.step());
   }
   return Ok{};
 }
 
 Result<std::string> try_lake(const Settings& settings) {
-  const auto bucket = bucket::open(settings.store);
-  if (!bucket) return bucket.error();
-  const auto tried = bucket::require_conditional_writes(**bucket);
+  const auto bucket = TAKE(bucket::open(settings.store));
+  const auto tried = bucket::require_conditional_writes(*bucket);
   if (tried.failed_with(bucket::Kind::missing_bucket) && !bucket::is_s3(settings.store))
-    return fmt::format("{} is no lake yet; the first start creates it", (*bucket)->url());
+    return fmt::format("{} is no lake yet; the first start creates it", bucket->url());
   if (!tried) return tried.error();
-  const auto store = bucket::with_retries(*bucket);
+  const auto store = bucket::with_retries(bucket);
   std::int64_t tables = 0, rows = 0;
   for (const std::string& topic : settings.topics) {
-    const auto newest = load_newest(*store, topic_prefix(topic));
-    if (!newest) return newest.error();
-    if (const std::optional<Version>& version = *newest)
+    const auto newest = TAKE(load_newest(*store, topic_prefix(topic)));
+    if (const std::optional<Version>& version = newest)
       std::tie(tables, rows) = std::pair(tables + 1, rows + version->metadata.totals().rows);
   }
   return fmt::format(

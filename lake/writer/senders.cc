@@ -12,11 +12,10 @@
 namespace edgelog::lake {
 
 Result<ops::ClusterOptions> own_client_options(const rdkafka::KafkaSettings& kafka) {
-  const auto brokers = ops::parse_addresses("brokers", fmt::format("{}", fmt::join(kafka.brokers, ",")));
-  if (!brokers) return brokers.error();
+  const auto brokers = TAKE(ops::parse_addresses("brokers", fmt::format("{}", fmt::join(kafka.brokers, ","))));
   const auto security = io::read_kafka_security(kafka.properties);
   if (!security) return Error{Code::invalid, "with union_read, " + security.error().what};
-  return ops::ClusterOptions{.bootstrap = *brokers,
+  return ops::ClusterOptions{.bootstrap = brokers,
                              .timeout = seconds(5),
                              .security = *security,
                              .bulk = true,
@@ -25,15 +24,13 @@ Result<ops::ClusterOptions> own_client_options(const rdkafka::KafkaSettings& kaf
 
 Result<Uuid> Senders::topic_id(const std::string& topic) {
   TRY(cluster_.retrying([this] { return cluster_.refresh(); }));
-  const auto found = cluster_.topic(topic);
-  if (!found) return found.error();
-  return found->id;
+  const auto found = TAKE(cluster_.topic(topic));
+  return found.id;
 }
 
 Result<std::vector<Uuid>> Senders::previous_ids(const std::string& topic) {
-  const auto undeletion = ops::undeletion_of(cluster_, topic);
-  if (!undeletion) return undeletion.error();
-  return undeletion->previous_ids;
+  const auto undeletion = TAKE(ops::undeletion_of(cluster_, topic));
+  return undeletion.previous_ids;
 }
 
 // Too many announcements must not stop a table.
@@ -77,10 +74,9 @@ Status Senders::extend(const std::string& topic, PartitionIndex partition, std::
       runs.push_back({header.next_offset().value(), header.producer_id.value()});
     }
   } else {
-    const auto starts = ops::offsets_at(cluster_, topic, ops::at_start);
-    if (!starts) return starts.error();
+    const auto starts = TAKE(ops::offsets_at(cluster_, topic, ops::at_start));
     const auto index = static_cast<std::size_t>(partition.value());
-    if (index < starts->size()) runs.push_back({std::max(from, (*starts)[index])});
+    if (index < starts.size()) runs.push_back({std::max(from, starts[index])});
   }
   if (runs.back().end > from) return Ok{};
   return Error{Code::timeout,

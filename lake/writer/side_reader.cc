@@ -20,28 +20,23 @@ Result<SideReader> SideReader::open(rdkafka::KafkaSettings kafka, const std::ato
   // It never waits for new records, and its questions queue behind a fetch. It wants one batch of most partitions.
   kafka.properties.emplace_back("fetch.wait.max.ms", "10");
   kafka.properties.emplace_back("max.partition.fetch.bytes", "65536");
-  auto reader = rdkafka::KafkaReader::open_alone(kafka);
-  if (!reader) return reader.error();
-  return SideReader(std::move(*reader), stop);
+  auto reader = TAKE(rdkafka::KafkaReader::open_alone(kafka));
+  return SideReader(std::move(reader), stop);
 }
 
 Result<std::map<std::int32_t, rdkafka::Ends>> SideReader::ends(const std::string& topic) {
-  const auto places = reader_->partitions(topic);
-  if (!places) return places.error();
-  const auto firsts = reader_->offsets_at(*places, RD_KAFKA_OFFSET_BEGINNING);
-  if (!firsts) return firsts.error();
-  const auto lasts = reader_->offsets_at(*places, RD_KAFKA_OFFSET_END);
-  if (!lasts) return lasts.error();
+  const auto places = TAKE(reader_->partitions(topic));
+  const auto firsts = TAKE(reader_->offsets_at(places, RD_KAFKA_OFFSET_BEGINNING));
+  const auto lasts = TAKE(reader_->offsets_at(places, RD_KAFKA_OFFSET_END));
   std::map<std::int32_t, rdkafka::Ends> ends;
-  for (const rdkafka::Place& place : *places) ends[place.partition] = {firsts->at(place), lasts->at(place)};
+  for (const rdkafka::Place& place : places) ends[place.partition] = {firsts.at(place), lasts.at(place)};
   return ends;
 }
 
 Result<rdkafka::Positions> SideReader::high_watermarks(const std::string& topic) {
-  const auto committed = ends(topic);
-  if (!committed) return committed.error();
+  const auto committed = TAKE(ends(topic));
   Spans spans;
-  for (const auto& [partition, range] : *committed) spans[partition] = {range.end, range.end};
+  for (const auto& [partition, range] : committed) spans[partition] = {range.end, range.end};
   TRY(read_on(topic, spans));
   auto marks = reader_->high_watermarks();
   TRY(reader_->read_from({}));
@@ -49,19 +44,16 @@ Result<rdkafka::Positions> SideReader::high_watermarks(const std::string& topic)
 }
 
 Result<std::map<std::int32_t, LogFacts>> SideReader::facts(const std::string& topic, const TablePositions& positions) {
-  const auto all_ends = ends(topic);
-  if (!all_ends) return all_ends.error();
+  const auto all_ends = TAKE(ends(topic));
   std::map<std::int32_t, LogFacts> facts;
   Spans last_records;
-  for (const auto& [partition, range] : *all_ends) {
+  for (const auto& [partition, range] : all_ends) {
     const Position stored = positions.contains(partition) ? positions.at(partition) : Position{};
-    const auto epoch = reader_->leader_epoch({topic, partition});
-    if (!epoch) return epoch.error();
-    const auto fork = stored.epoch < 0 || stored.epoch == *epoch
-                          ? Result<std::int64_t>(-1)
-                          : reader_->went_back_to({topic, partition}, stored.epoch);
-    if (!fork) return fork.error();
-    facts[partition] = {range.first, range.end, *epoch, *fork, std::nullopt};
+    const auto epoch = TAKE(reader_->leader_epoch({topic, partition}));
+    const auto fork =
+        TAKE(stored.epoch < 0 || stored.epoch == epoch ? Result<std::int64_t>(-1)
+                                                       : reader_->went_back_to({topic, partition}, stored.epoch));
+    facts[partition] = {range.first, range.end, epoch, fork, std::nullopt};
     if (stored.last >= range.first && stored.last < range.end) last_records[partition] = {stored.last, stored.last + 1};
   }
   TRY(read(topic, last_records, [&](std::int32_t partition, const rdkafka::Record& record) {
@@ -75,15 +67,13 @@ Result<std::map<std::int32_t, LogFacts>> SideReader::facts(const std::string& to
 
 Result<Reach> SideReader::reach_of(const Request& request) {
   constexpr std::int64_t markers_max = 100;  // Fences and transaction markers may precede the first record.
-  const auto all_ends = ends(request.topic);
-  if (!all_ends) return all_ends.error();
-  const auto marks = high_watermarks(request.topic);
-  if (!marks) return marks.error();
+  const auto all_ends = TAKE(ends(request.topic));
+  const auto marks = TAKE(high_watermarks(request.topic));
   std::map<std::int32_t, LandmarkFacts> facts;
   Spans firsts, lasts, oldest;
-  for (const auto& [partition, range] : *all_ends) {
-    const auto mark = marks->find({request.topic, partition});
-    facts[partition] = {range.first, mark == marks->end() ? range.end : mark->second};
+  for (const auto& [partition, range] : all_ends) {
+    const auto mark = marks.find({request.topic, partition});
+    facts[partition] = {range.first, mark == marks.end() ? range.end : mark->second};
     for (const auto& [landmarks, spans] :
          {std::pair(&request.first_records, &firsts), std::pair(&request.last_records, &lasts)})
       if (const auto at = landmarks->find(partition);
@@ -105,10 +95,9 @@ Result<Reach> SideReader::reach_of(const Request& request) {
   Reach reach = reach_in_log(request, facts);
   if (!reach.ends.empty() || reach.arrived_by) return reach;
   // Other first records than the request's mean a later topic, unless a restore has brought back an earlier one.
-  for (const auto& [partition, range] : *all_ends) {
-    const auto restored_end = reader_->went_back_to({request.topic, partition}, 0);
-    if (!restored_end) return restored_end.error();
-    if (*restored_end > 0) return Reach{.arrived_by = request.made};
+  for (const auto& [partition, range] : all_ends) {
+    const auto restored_end = TAKE(reader_->went_back_to({request.topic, partition}, 0));
+    if (restored_end > 0) return Reach{.arrived_by = request.made};
   }
   return reach;
 }

@@ -35,11 +35,10 @@ TablePositions positions_in(std::string_view line) {
 
 // Whether the positions either fit the log for certain, or stop the table until a person decides.
 Result<bool> can_be_compared(SideReader& log, const std::string& topic, const TablePositions& positions) {
-  const auto facts = log.facts(topic, positions);
-  if (!facts) return facts.error();
+  const auto facts = TAKE(log.facts(topic, positions));
   return std::ranges::any_of(positions, [&](const auto& at) {
-    const auto in_log = facts->find(at.first);
-    return in_log != facts->end() &&
+    const auto in_log = facts.find(at.first);
+    return in_log != facts.end() &&
            (in_log->second.same_record == true ||
             resume({at.second.next, at.second.last}, in_log->second).kind == Resumption::replaced);
   });
@@ -48,13 +47,11 @@ Result<bool> can_be_compared(SideReader& log, const std::string& topic, const Ta
 }  // namespace
 
 Result<bool> was_brought_back(SideReader& log, const std::string& topic) {
-  const auto ends = log.ends(topic);
-  if (!ends) return ends.error();
+  const auto ends = TAKE(log.ends(topic));
   TablePositions at_creation;
-  for (const auto& [partition, range] : *ends) at_creation[partition].epoch = 0;
-  const auto facts = log.facts(topic, at_creation);
-  if (!facts) return facts.error();
-  return std::ranges::any_of(*facts, [](const auto& partition) { return partition.second.fork > 0; });
+  for (const auto& [partition, range] : ends) at_creation[partition].epoch = 0;
+  const auto facts = TAKE(log.facts(topic, at_creation));
+  return std::ranges::any_of(facts, [](const auto& partition) { return partition.second.fork > 0; });
 }
 
 Status Succession::load() {
@@ -114,22 +111,19 @@ Result<std::optional<Succession::Place>> Succession::place_in(const TopicIdentit
   if (auto known = known_place(present, progress)) return known;
   const std::optional<Place> undecided, from_start = Place{present.topic_id, {}};
   if (!describes(progress)) return undecided;
-  const auto is_old = was_brought_back(log, topic_);
-  if (!is_old) return is_old.error();
-  if (!*is_old || !present.previous_ids.empty())
+  const auto is_old = TAKE(was_brought_back(log, topic_));
+  if (!is_old || !present.previous_ids.empty())
     return present.cluster_id == followed_.cluster_id ? from_start : undecided;
   // An unknown topic must not inherit positions unchecked, or readers would skip its records below them.
-  const auto is_checked = can_be_compared(log, topic_, progress.positions);
-  if (!is_checked) return is_checked.error();
-  return *is_checked ? undecided : from_start;
+  const auto is_checked = TAKE(can_be_compared(log, topic_, progress.positions));
+  return is_checked ? undecided : from_start;
 }
 
 Result<bool> Succession::turn_to(const TopicIdentity& present, SideReader& log, Progress& progress,
                                  std::int64_t newest_file_ms) {
   if (progress.eras.empty() || progress.eras.follows(present.topic_id)) return false;
-  const auto found = place_in(present, log, progress);
-  if (!found) return found.error();
-  const std::optional<Place>& place = *found;
+  const auto found = TAKE(place_in(present, log, progress));
+  const std::optional<Place>& place = found;
   if (!place) return false;
   if (progress.eras.follows(place->topic_id)) {
     progress.eras.follow(present.topic_id, Eras::Evidence::same_records, newest_file_ms);

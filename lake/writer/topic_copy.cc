@@ -90,9 +90,8 @@ Status TopicCopy::open_without_topic() {
   stopped_.clear();
   problem_.clear();
   if (!table_ && is_stored_) {
-    const auto objects = around_.bucket.list(topic_prefix(topic_) + "/", {}, around_.limits);
-    if (!objects) return objects.error();
-    is_stored_ = !objects->objects.empty();
+    const auto objects = TAKE(around_.bucket.list(topic_prefix(topic_) + "/", {}, around_.limits));
+    is_stored_ = !objects.objects.empty();
     if (is_stored_) TRY(open());
     if (is_stored_)
       LOG(info, "{}: {} gets no more events, but its table still expires and erases rows", around_.settings.name,
@@ -107,11 +106,10 @@ Status TopicCopy::open() {
   const auto own_retention = [this](std::optional<std::int64_t> stored_ms) {
     return around_.settings.own_retention(topic_, stored_ms);
   };
-  auto table = TopicTable::open({&around_.bucket, topic_prefix(topic_), around_.limits},
-                                {settings.columns, settings.history, settings.retention, own_retention}, fresh_uuid(),
-                                io::wall_now(), around_.going_on);
-  if (!table) return table.error();
-  table_ = std::move(*table);
+  auto table = TAKE(TopicTable::open({&around_.bucket, topic_prefix(topic_), around_.limits},
+                                     {settings.columns, settings.history, settings.retention, own_retention},
+                                     fresh_uuid(), io::wall_now(), around_.going_on));
+  table_ = std::move(table);
   is_stored_ = true;
   for (const std::string& field : table_->schema().undeclared())
     LOG(warning, "{}: columns.{} does not apply to {}, which has a column of another type; columns are never retyped",
@@ -222,9 +220,8 @@ Status TopicCopy::do_work(std::int64_t lag) {
   if (awaited || (table_->has_pending() && (caught_up || now >= commit_at_))) TRY(commit());
   if (caught_up) catching_up_ = false;
   if (now < tidy_at_ || (lag > backlog_records && untidy_commits_ < untidy_commits_max)) return Ok{};
-  const auto busy = table_->tidy(io::wall_now());
-  if (!busy) return busy.error();
-  if (*busy) return Ok{};
+  const auto busy = TAKE(table_->tidy(io::wall_now()));
+  if (busy) return Ok{};
   tidy_at_ = now + std::min(look_again, around_.settings.commit_every);
   untidy_commits_ = 0;
   if (catching_up_) return Ok{};

@@ -47,9 +47,8 @@ Status TopicCopy::follow_move(const TopicIdentity& present, Succession& successi
                              "again; correct the worker's `brokers`",
                              topic_)};
   if (progress.eras.empty() || has_begun_to_store(present.topic_id)) return Ok{};
-  const auto found = around_.senders->former_topic(topic_);
-  if (!found) return found.error();
-  const std::optional<ops::FormerTopic>& former = *found;
+  const auto found = TAKE(around_.senders->former_topic(topic_));
+  const std::optional<ops::FormerTopic>& former = found;
   if (!former || !progress.eras.knows(former->id) || progress.eras.are_one_topic(former->id, present.topic_id) ||
       !succession.may_move_from(former->id, present))
     return Ok{};

@@ -70,23 +70,20 @@ Result<bool> TopicCopy::owes_all_offsets(const std::map<std::int32_t, LogFacts>&
   if (!table_->pending().positions.empty()) return true;
   const bool is_whole = std::ranges::all_of(facts, [](const auto& log) { return log.second.first == 0; });
   if (is_whole || !around_.senders) return false;
-  const auto is_old = was_brought_back(around_.log, topic_);
-  if (!is_old) return is_old.error();
-  if (*is_old) return false;
+  const auto is_old = TAKE(was_brought_back(around_.log, topic_));
+  if (is_old) return false;
   const bool has_predecessor = !table_->committed().positions.empty();
   return has_predecessor ? Result<bool>(true) : around_.senders->was_awaited(around_.settings.name, topic_);
 }
 
 Status TopicCopy::compare_positions() {
   TablePositions& positions = table_->pending().positions;
-  const auto facts = around_.log.facts(topic_, positions);
-  if (!facts) return facts.error();
-  const auto owes_all = owes_all_offsets(*facts);
-  if (!owes_all) return owes_all.error();
+  const auto facts = TAKE(around_.log.facts(topic_, positions));
+  const auto owes_all = TAKE(owes_all_offsets(facts));
   std::vector<std::int32_t> replaced;
   SkippedOffsets skipped;
-  for (const auto& [partition, log] : *facts) {
-    const bool is_owed = *owes_all || positions.contains(partition);
+  for (const auto& [partition, log] : facts) {
+    const bool is_owed = owes_all || positions.contains(partition);
     const Resumption next = resume({positions[partition].next, positions[partition].last}, log);
     if (next.kind == Resumption::waits)
       return Error{Code::timeout, fmt::format("{}-{}: a transaction is open since the restore", topic_, partition)};
@@ -105,9 +102,9 @@ Status TopicCopy::compare_positions() {
   }
   if (!skipped.partitions.empty())
     note_hole(table_->pending().eras, skipped.hole(table_->table(), table_->pending(), around_.log, topic_));
-  decide_on_replaced(replaced, *facts);
+  decide_on_replaced(replaced, facts);
   discard_if_stopped();
-  TRY(note_era(*facts, replaced));
+  TRY(note_era(facts, replaced));
   return table_->has_pending() ? table_->commit(io::wall_now()) : Ok{};
 }
 
@@ -177,15 +174,14 @@ Status TopicCopy::check_log_is_same() {
   if (moved.empty()) return Ok{};
   TRY(check_topic_is_same());
   const WallMillis asked_at = io::wall_now();
-  const auto facts = around_.log.facts(topic_, moved);
-  if (!facts) return facts.error();
+  const auto facts = TAKE(around_.log.facts(topic_, moved));
   for (const auto& [partition, position] : moved) {
-    if (!facts->contains(partition) ||
-        resume({position.next, position.last}, facts->at(partition)).kind != Resumption::goes_on)
+    if (!facts.contains(partition) ||
+        resume({position.next, position.last}, facts.at(partition)).kind != Resumption::goes_on)
       return Error{Code::io, fmt::format("{}-{}: the log has changed under the table", topic_, partition)};
-    table_->pending().positions[partition].epoch = facts->at(partition).epoch;
+    table_->pending().positions[partition].epoch = facts.at(partition).epoch;
   }
-  note_caught_up(*facts, asked_at);
+  note_caught_up(facts, asked_at);
   return Ok{};
 }
 

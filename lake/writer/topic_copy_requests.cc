@@ -61,11 +61,10 @@ Status TopicCopy::note_requests() {
   for (const auto& [id, request] : around_.inbox.requests())
     if (request.topic == topic_ && !(erased.contains(id) && erased.at(id).complete)) open_requests_[id];
   if (open_requests_.empty() || end_offsets_at_start_.empty()) return Ok{};
-  const auto marks = around_.log.high_watermarks(topic_);
-  if (!marks) return marks.error();
+  const auto marks = TAKE(around_.log.high_watermarks(topic_));
   for (auto& [id, awaited] : open_requests_) {
     const std::vector<std::int64_t>& ends = around_.inbox.requests().at(id).ends;
-    for (const auto& [place, mark] : *marks)
+    for (const auto& [place, mark] : marks)
       if (const auto index = static_cast<std::size_t>(place.partition);
           index < ends.size() && end_offsets_at_start_.contains(place.partition))
         awaited[place.partition] = std::min(ends[index], mark);
@@ -111,10 +110,9 @@ Status TopicCopy::obey_requests() {
         may_reach_waiting_rows(request, *first_arrival_ms) || (is_new && request.repeated && has_rows);
     const bool may_name_import = first_event_ms <= request.made.value();
     if (!is_new && !needs_reach && !may_name_import) continue;
-    const auto reach = needs_reach ? reach_of(request) : Result<Reach>(Reach{});
-    if (!reach) return reach.error();
+    const auto reach = TAKE(needs_reach ? reach_of(request) : Result<Reach>(Reach{}));
     if (!around_.going_on()) return stopping();
-    erasures.push_back({request, with_late_events(*reach, request)});
+    erasures.push_back({request, with_late_events(reach, request)});
     has_unpurged_erasure_ = has_unpurged_erasure_ || (is_new && has_rows);
   }
   return table_->obey(std::move(erasures), io::wall_now());

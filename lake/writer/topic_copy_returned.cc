@@ -24,11 +24,10 @@ Status TopicCopy::follow_returned_records(const Uuid& topic_id) {
   const Progress& progress = table_->pending();
   const std::vector<LostRows> lost = progress.eras.lost_rows(topic_id);
   if (lost.empty() || !progress.eras.follows(topic_id)) return Ok{};
-  const auto facts = around_.log.facts(topic_, progress.positions);
-  if (!facts) return facts.error();
+  const auto facts = TAKE(around_.log.facts(topic_, progress.positions));
   for (const auto& [partition, position] : progress.positions)
-    if (facts->contains(partition))
-      TRY(find_returned_records(partition, facts->at(partition), losses_before(position, partition, lost)));
+    if (facts.contains(partition))
+      TRY(find_returned_records(partition, facts.at(partition), losses_before(position, partition, lost)));
   return Ok{};
 }
 
@@ -38,11 +37,10 @@ Status TopicCopy::find_returned_records(std::int32_t partition, const LogFacts& 
   if (log.fork < 0 && !has_epoch_fallen) return Ok{};
   for (; !losses.empty(); losses = losses.subspan(1)) {
     const LostRows& lost = losses.front();
-    const auto end = around_.senders->end_of_epoch(topic_, partition, lost.last_epoch_before());
-    if (!end) return end.error();
-    if (*end <= std::max(lost.from, log.first) || (*end != log.fork && !has_epoch_fallen)) continue;
+    const auto end = TAKE(around_.senders->end_of_epoch(topic_, partition, lost.last_epoch_before()));
+    if (end <= std::max(lost.from, log.first) || (end != log.fork && !has_epoch_fallen)) continue;
     const std::int64_t fork = std::ranges::min(losses, {}, &LostRows::from).from;
-    skip_returned_records(partition, {.end = std::min(*end, lost.to), .epoch = log.epoch, .fork = fork});
+    skip_returned_records(partition, {.end = std::min(end, lost.to), .epoch = log.epoch, .fork = fork});
     break;
   }
   return Ok{};

@@ -36,24 +36,21 @@ std::int64_t TopicCopy::newest_file_ms() const {
 }
 
 Status TopicCopy::follow_succession() {
-  const auto id = around_.senders->topic_id(topic_);
-  if (!id) return id.error();
-  const auto previous_ids = around_.senders->previous_ids(topic_);
-  if (!previous_ids) return previous_ids.error();
-  const TopicIdentity present{around_.senders->cluster_id(), *id, *previous_ids};
+  const auto id = TAKE(around_.senders->topic_id(topic_));
+  const auto previous_ids = TAKE(around_.senders->previous_ids(topic_));
+  const TopicIdentity present{around_.senders->cluster_id(), id, previous_ids};
   Succession succession(around_.bucket, around_.limits, topic_, table_->table().metadata().uuid);
   TRY(succession.load());
   TRY(follow_move(present, succession));
-  const auto has_turned = succession.turn_to(present, around_.log, table_->pending(), newest_file_ms());
-  if (!has_turned) return has_turned.error();
-  if (*has_turned) {
+  const auto has_turned = TAKE(succession.turn_to(present, around_.log, table_->pending(), newest_file_ms()));
+  if (has_turned) {
     LOG(info, "{}: {} was created again or has come back; its table keeps all rows, and goes on", around_.settings.name,
         topic_);
     table_->pending().missing_at = io::wall_now();  // The former topic may have had records that were not read.
     table_->pending().caught_up_at = {};
     ++table_->pending().restores;
   }
-  TRY(follow_returned_records(*id));
+  TRY(follow_returned_records(id));
   TRY(compare_positions());
   return stopped_.empty() ? succession.confirm(present) : Ok{};
 }
@@ -62,8 +59,7 @@ Status TopicCopy::follow_succession() {
 Status TopicCopy::note_era(const std::map<std::int32_t, LogFacts>& facts, const std::vector<std::int32_t>& replaced) {
   Progress& progress = table_->pending();
   if (!around_.senders && (progress.eras.empty() || replaced.empty())) return Ok{};
-  const auto id = around_.senders ? around_.senders->topic_id(topic_) : Uuid{};
-  if (!id) return id.error();
+  const auto id = TAKE(around_.senders ? around_.senders->topic_id(topic_) : Uuid{});
   auto evidence = Eras::Evidence::unknown;
   if (std::ranges::any_of(facts, [](const auto& log) { return log.second.same_record == true; }))
     evidence = Eras::Evidence::same_records;
@@ -75,7 +71,7 @@ Status TopicCopy::note_era(const std::map<std::int32_t, LogFacts>& facts, const 
     if (const auto hole = unrecorded_hole(table_->table(), table_->committed(), io::wall_now()))
       note_hole(progress.eras, *hole);
   }
-  progress.eras.follow(*id, evidence, newest_file_ms());
+  progress.eras.follow(id, evidence, newest_file_ms());
   progress.is_stopped = !stopped_.empty();
   return Ok{};
 }
@@ -90,9 +86,8 @@ void TopicCopy::look_at_topic() {
 
 Status TopicCopy::check_topic_is_same() {
   if (!around_.senders) return Ok{};
-  const auto id = around_.senders->topic_id(topic_);
-  if (!id) return id.error();
-  if (table_->pending().eras.follows(*id)) return Ok{};
+  const auto id = TAKE(around_.senders->topic_id(topic_));
+  if (table_->pending().eras.follows(id)) return Ok{};
   return Error{Code::io, topic_ + ": the topic was created again"};
 }
 

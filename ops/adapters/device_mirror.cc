@@ -41,11 +41,10 @@ void DeviceMirror::run(const ClusterOptions& options) {
 Result<DevicePage> DeviceMirror::page(const std::vector<SiteDevices>& sites, const DeviceQuery& query,
                                       std::size_t begin) const {
   const std::lock_guard lock(mutex_);
-  auto listing = list(registry_, sites, query);
-  if (!listing) return listing.error();
-  DevicePage page{{}, listing->matching, std::move(listing->counts), problem_};
-  for (std::size_t i = begin; i < listing->entries.size(); ++i)
-    page.rows.push_back(row_of(registry_, sites, listing->entries[i]));
+  auto listing = TAKE(list(registry_, sites, query));
+  DevicePage page{{}, listing.matching, std::move(listing.counts), problem_};
+  for (std::size_t i = begin; i < listing.entries.size(); ++i)
+    page.rows.push_back(row_of(registry_, sites, listing.entries[i]));
   if (query.list.show == detectors_filter && query.site.empty()) page.idle_rules = idle_rules(registry_.detectors());
   return page;
 }

@@ -43,10 +43,9 @@ std::string encode_session(const SessionFile& file) {
 // Code::invalid if the file is damaged or of another version.
 Result<SessionFile> read_session(const std::string& path) {
   constexpr std::size_t text_bytes_max = 4096;
-  const auto content = io::read_file(path);
-  TRY(content);
+  const auto content = TAKE(io::read_file(path));
   json::Reader reader;
-  const Object object = Object::parse(reader, *content);
+  const Object object = Object::parse(reader, content);
   if (object.integer("v") != 1) return Error{Code::invalid, path + ": expected a session of version 1"};
   return SessionFile{object.text("user", text_bytes_max), object.integer("expires_ms"),
                      text::from_base64(object.text("password", text_bytes_max)).value_or("")};
@@ -133,11 +132,10 @@ Status SavedSessions::prepare() {
 
 // Deletes expired sessions, and makes room for one more of this user. Returns how many files remain.
 Result<std::size_t> SavedSessions::prune(std::string_view user) {
-  const auto paths = list_sessions(folder_);
-  TRY(paths);
+  const auto paths = TAKE(list_sessions(folder_));
   std::vector<std::string> ended;
   std::multimap<std::int64_t, std::string> own;
-  for (const std::string& path : *paths) {
+  for (const std::string& path : paths) {
     const auto file = read_session(path);
     if (!file) continue;
     if (file->expires_ms <= now_().value())
@@ -147,14 +145,13 @@ Result<std::size_t> SavedSessions::prune(std::string_view user) {
   }
   for (; own.size() >= user_sessions_max; own.erase(own.begin())) ended.push_back(own.begin()->second);
   for (const std::string& path : ended) TRY(delete_session(folder_, path));
-  return paths->size() - ended.size();
+  return paths.size() - ended.size();
 }
 
 Result<std::string> SavedSessions::save(const Login& login) {
   const std::scoped_lock lock(saving_);
-  const auto count = prune(login.name);
-  TRY(count);
-  if (*count >= sessions_max) return Error{Code::full, fmt::format("{} holds {} sessions already", folder_, *count)};
+  const auto count = TAKE(prune(login.name));
+  if (count >= sessions_max) return Error{Code::full, fmt::format("{} holds {} sessions already", folder_, count)};
   std::string token = fmt::format("{}{}", saved_token_prefix, text::hex(sasl::random_bytes(32)));
   SessionFile file{login.name, now_().value() + 1000 * lifetime_seconds};
   TRY(seal_password(file, token, login.password + '\0' + login.salt));

@@ -102,14 +102,13 @@ Result<Session> Sessions::by_token(std::string_view token, Instant now) {
 
 // Only the file says whether the session exists. Memory just spares the brokers a login for each request.
 Result<Session> Sessions::by_saved_token(std::string_view token, Instant now) {
-  const auto login = saved_->open(token);
-  TRY(login);
+  const auto login = TAKE(saved_->open(token));
   const std::string key = key_of("token", token);
   Lock lock(mutex_);
   await_free_check(lock, key, now);
-  auto session = resume(lock, key, login->name, login->password, now);
+  auto session = resume(lock, key, login.name, login.password, now);
   lock.unlock();
-  const bool holds = session && may_stay_signed_in(*session->person) && session->person->salt == login->salt;
+  const bool holds = session && may_stay_signed_in(*session->person) && session->person->salt == login.salt;
   if (holds || (!session && !is_refused_login(session.error()))) return session;
   TRY(log_out(token));
   return user_has_changed();

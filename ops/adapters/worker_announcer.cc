@@ -57,9 +57,8 @@ Status WorkerAnnouncer::run(const std::atomic<bool>& stop) {
 }
 
 Status WorkerAnnouncer::announce_until_stopped(const std::atomic<bool>& stop) {
-  const auto login = worker_login(options_);
-  if (!login) return login.error();
-  Cluster cluster(*login);
+  const auto login = TAKE(worker_login(options_));
+  Cluster cluster(login);
   TRY(cluster.refresh(workers_topic));
   TRY(ensure_workers_topic(cluster));
   TableWriter writer(cluster, workers_topic);

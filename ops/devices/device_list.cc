@@ -268,10 +268,9 @@ bool DeviceRow::has_lost(const Reading& reading) const {
 
 Result<DeviceListing> list(const Registry& registry, const std::vector<SiteDevices>& sites, const DeviceQuery& query) {
   const bool descending = query.list.sort.starts_with('-');
-  const auto filter = index_among(device_filters, query.list.show, "show");
-  if (!filter) return filter.error();
-  const auto figure = index_among(device_figures, std::string_view(query.list.sort).substr(descending ? 1 : 0), "sort");
-  if (!figure) return figure.error();
+  const auto filter = TAKE(index_among(device_filters, query.list.show, "show"));
+  const auto figure =
+      TAKE(index_among(device_figures, std::string_view(query.list.sort).substr(descending ? 1 : 0), "sort"));
 
   const std::string_view site_of_key = registry.site_of(query.key);
   KeySearch search(query.list.text);
@@ -280,7 +279,7 @@ Result<DeviceListing> list(const Registry& registry, const std::vector<SiteDevic
   Shortlist shortlist(query.rows_max);
   FilterTally tally{};
   std::int64_t order = 0;
-  const std::size_t shown = *filter, sorted_by = *figure;
+  const std::size_t shown = filter, sorted_by = figure;
   const bool wants_detectors = device_filters[shown] == detectors_filter;
   const std::int64_t sign = descending ? -1 : 1, order_sign = sorted_by == 0 ? sign : 1;
   for (auto at = registry.sites().begin(); at != registry.sites().end(); ++at) {

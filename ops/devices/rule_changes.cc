@@ -59,12 +59,11 @@ Status plan_rule(const Rules& known, const DeviceRule& wanted, Saving saving, Ru
     changes.records.push_back({key, std::nullopt});
     changes.replaced.push_back(entry.rule);
   }
-  const auto rule = place_among(wanted, alike, saving, changes);
-  TRY(rule);
-  if (!known.has_room_for(*rule))
+  const auto rule = TAKE(place_among(wanted, alike, saving, changes));
+  if (!known.has_room_for(rule))
     return Error{Code::full, fmt::format("there may be {} rules, {} of them with a pattern; --remove makes room",
                                          count_text(Rules::rules_max), count_text(Rules::patterns_max))};
-  changes.records.push_back({rule_key(*rule), encode(*rule)});
+  changes.records.push_back({rule_key(rule), encode(rule)});
   return Ok{};
 }
 

@@ -66,9 +66,8 @@ Result<lake::Reach> reach_of(Cluster& cluster, const lake::Request& request, con
   for (const auto& [partition, landmark] : request.last_records) {
     const auto index = static_cast<std::size_t>(partition);
     if (index >= std::min(log.size(), request.ends.size())) continue;
-    const auto is_same = has_landmark(cluster, request.topic, log[index], landmark);
-    TRY(is_same);
-    if (*is_same) reach.ends[index] = request.ends[index];
+    const auto is_same = TAKE(has_landmark(cluster, request.topic, log[index], landmark));
+    if (is_same) reach.ends[index] = request.ends[index];
   }
   return reach;
 }
@@ -94,13 +93,11 @@ std::vector<lake::Request> requests_for(const std::string& topic, const std::vec
 
 Result<std::vector<lake::Erasure>> with_reach_in_log(Cluster& cluster, const std::string& topic,
                                                      const std::vector<lake::Request>& requests) {
-  const auto log = whole_log(cluster, topic);
-  TRY(log);
+  const auto log = TAKE(whole_log(cluster, topic));
   std::vector<lake::Erasure> erasures;
   for (const lake::Request& request : requests) {
-    const auto reach = reach_of(cluster, request, request.topic == topic ? *log : std::vector<Range>());
-    TRY(reach);
-    erasures.push_back({request, *reach});
+    const auto reach = TAKE(reach_of(cluster, request, request.topic == topic ? log : std::vector<Range>()));
+    erasures.push_back({request, reach});
   }
   return erasures;
 }
@@ -108,9 +105,8 @@ Result<std::vector<lake::Erasure>> with_reach_in_log(Cluster& cluster, const std
 Result<std::vector<Range>> whole_log(Cluster& cluster, const std::string& topic) {
   std::vector<Range> ranges;
   const auto list_ranges = [&]() -> Status {
-    const auto found = cluster.topic(topic);
-    TRY(found);
-    std::vector<Topic> topics{*found};
+    const auto found = TAKE(cluster.topic(topic));
+    std::vector<Topic> topics{found};
     add_offsets(cluster, topics);
     ranges.clear();
     for (const Partition& partition : topics[0].partitions) {
@@ -178,12 +174,11 @@ Status Finder::judge(lake::Eraser& eraser, const lake::Columns& columns, const l
   for (std::size_t row = 0; row < rows.count; ++row) {
     if (matches[row] == lake::Eraser::Match::none) continue;
     const auto& [partition, offset, time_ms, producer] = places[row];
-    const auto may_be_hidden = taken_back_.may_have(
-        topic_, {{partition.value(), partition.value()}, {offset, offset}, {producer.value(), producer.value()}});
-    TRY(may_be_hidden);
+    const auto may_be_hidden = TAKE(taken_back_.may_have(
+        topic_, {{partition.value(), partition.value()}, {offset, offset}, {producer.value(), producer.value()}}));
     const bool is_named = matches[row] == lake::Eraser::Match::named;
     found_.named += static_cast<int>(is_named);
-    if (*may_be_hidden && taken_back_.has(topic_, places[row])) continue;
+    if (may_be_hidden && taken_back_.has(topic_, places[row])) continue;
     found_.loose += static_cast<int>(!is_named);
     if (!is_named) continue;
     found_.shown.insert({partition.value(), offset, time_ms});
@@ -220,20 +215,17 @@ Status Finder::search_late_rows(Cluster& cluster) {
   for (const lake::Erasure& erasure : erasures_)
     if (erasure.request.version < lake::undo_version)
       earlier.to_ms = std::max(earlier.to_ms, erasure.request.made.value() + 1);
-  const auto archive = Archive::open(cluster, topic_, earlier, Prefer::lake);
-  TRY(archive);
-  if (!archive->has_table() && archive->missing())
+  const auto archive = TAKE(Archive::open(cluster, topic_, earlier, Prefer::lake));
+  if (!archive.has_table() && archive.missing())
     return Error{Code::timeout, "the lake of " + topic_ + " does not answer"};
-  std::vector<std::size_t> columns(archive->columns().size());
+  std::vector<std::size_t> columns(archive.columns().size());
   std::iota(columns.begin(), columns.end(), 0);
   lake::Eraser eraser(erasures_);
-  for (const lake::DataFile& file : archive->files()) {
-    const auto pieces = archive->pieces(file);
-    TRY(pieces);
-    for (const lake::Piece& piece : *pieces) {
-      const auto rows = archive->read(piece, columns);
-      TRY(rows);
-      TRY(judge(eraser, archive->columns(), *rows, places_of_rows(*rows)));
+  for (const lake::DataFile& file : archive.files()) {
+    const auto pieces = TAKE(archive.pieces(file));
+    for (const lake::Piece& piece : pieces) {
+      const auto rows = TAKE(archive.read(piece, columns));
+      TRY(judge(eraser, archive.columns(), rows, places_of_rows(rows)));
     }
   }
   return Ok{};

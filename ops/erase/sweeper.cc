@@ -74,16 +74,15 @@ Status Sweeper::list(const std::string& topic, const Finder& finder) {
 }
 
 Status Sweeper::sweep_log(const std::string& topic, const std::vector<lake::Erasure>& erasures, Progress& progress) {
-  auto ranges = whole_log(cluster_, topic);
-  TRY(ranges);
-  progress.next.resize(ranges->size());
-  for (std::size_t i = 0; i < ranges->size(); ++i)  // A log that ends earlier was restored, and is searched again.
-    if (Range& range = (*ranges)[i]; progress.next[i] <= range.to) range.from = std::max(range.from, progress.next[i]);
+  auto ranges = TAKE(whole_log(cluster_, topic));
+  progress.next.resize(ranges.size());
+  for (std::size_t i = 0; i < ranges.size(); ++i)  // A log that ends earlier was restored, and is searched again.
+    if (Range& range = ranges[i]; progress.next[i] <= range.to) range.from = std::max(range.from, progress.next[i]);
   Finder finder(cluster_.options(), topic, erasures);
   const Instant until = io::boottime_now() + sweep_time_max;
-  TRY(finder.search_log(cluster_, *ranges, [until] { return io::boottime_now() < until; }));
+  TRY(finder.search_log(cluster_, ranges, [until] { return io::boottime_now() < until; }));
   TRY(list(topic, finder));
-  for (std::size_t i = 0; i < ranges->size(); ++i) progress.next[i] = (*ranges)[i].from;
+  for (std::size_t i = 0; i < ranges.size(); ++i) progress.next[i] = ranges[i].from;
   return Ok{};
 }
 
@@ -109,9 +108,8 @@ Status Sweeper::sweep(const Topic& topic, const std::vector<lake::Request>& requ
     devices_due_ = io::boottime_now() + devices_delay;
   }
   if (!progress.erasures) {
-    auto erasures = with_reach_in_log(cluster_, topic.name, requests);
-    TRY(erasures);
-    progress.erasures = std::move(*erasures);
+    auto erasures = TAKE(with_reach_in_log(cluster_, topic.name, requests));
+    progress.erasures = std::move(erasures);
   }
   TRY(sweep_log(topic.name, *progress.erasures, progress));
   return sweep_lake(topic.name, *progress.erasures, progress);
@@ -119,9 +117,8 @@ Status Sweeper::sweep(const Topic& topic, const std::vector<lake::Request>& requ
 
 Status Sweeper::forget_due_devices(const std::vector<lake::Request>& requests) {
   if (io::boottime_now() < devices_due_) return Ok{};
-  const auto devices = find_erased_devices(cluster_, requests);
-  TRY(devices);
-  TRY(forget_devices(cluster_, *devices));
+  const auto devices = TAKE(find_erased_devices(cluster_, requests));
+  TRY(forget_devices(cluster_, devices));
   devices_due_ = never;
   return Ok{};
 }

@@ -24,10 +24,9 @@ Result<BrokerStates> ask_states(Cluster& cluster, NodeId node, const std::vector
   wire::DescribeConfigsRequest request;
   request.resources.push_back({broker_resource_type, node == Cluster::any_node ? "" : std::to_string(node.value()),
                                std::vector<std::string>(names.begin(), names.end())});
-  const auto response = cluster.ask<wire::DescribeConfigsResponse>(node, request);
-  if (!response) return response.error();
+  const auto response = TAKE(cluster.ask<wire::DescribeConfigsResponse>(node, request));
   BrokerStates states;
-  for (const auto& resource : response->results) {
+  for (const auto& resource : response.results) {
     TRY(check(resource.error_code, fmt::format("broker {}", node.value()), resource.error_message));
     for (const auto& entry : resource.configs) states[entry.name] = entry.value.value_or("");
   }
@@ -100,9 +99,8 @@ Status perform_action(Cluster& cluster, std::string_view name, const std::string
 }  // namespace
 
 Result<std::string> broker_state(Cluster& cluster, NodeId node, std::string_view name) {
-  const auto states = ask_states(cluster, node, {name});
-  if (!states) return states.error();
-  return states->find(name)->second;
+  const auto states = TAKE(ask_states(cluster, node, {name}));
+  return states.find(name)->second;
 }
 
 Result<ActionAnswer> ask_action(Cluster& cluster, std::string_view name, const std::string& value, bool validate_only) {
@@ -115,9 +113,8 @@ Result<ActionAnswer> ask_action(Cluster& cluster, std::string_view name, const s
   const auto attempt = [&]() -> Status {
     // Apache Kafka would store the action as a setting.
     if (const auto known = memberships(cluster); !known) return known.error();
-    const auto response = cluster.ask<wire::IncrementalAlterConfigsResponse>(cluster.controller(), request);
-    if (!response) return response.error();
-    for (const auto& result : response->topics) {
+    const auto response = TAKE(cluster.ask<wire::IncrementalAlterConfigsResponse>(cluster.controller(), request));
+    for (const auto& result : response.topics) {
       answer = {result.error_message.value_or(""),
                 may_go_on && result.error_code == wire::ErrorCode::request_timed_out};
       if (result.error_code == wire::ErrorCode::policy_violation)
@@ -178,9 +175,8 @@ Status add_broker_states(Cluster& cluster, std::vector<Node>& nodes, std::vector
 
 Result<std::map<NodeId, std::string>> memberships(Cluster& cluster) {
   if (cluster.controller() == Cluster::any_node) return Error{Code::timeout, "the cluster has no controller now"};
-  const auto states = ask_states(cluster, cluster.controller(), {wire::brokers_state});
-  if (!states) return states.error();
-  return parse_memberships(states->begin()->second);
+  const auto states = TAKE(ask_states(cluster, cluster.controller(), {wire::brokers_state}));
+  return parse_memberships(states.begin()->second);
 }
 
 Status remove_brokers(Cluster& cluster, const std::vector<NodeId>& nodes, bool validate_only) {

@@ -105,19 +105,18 @@ Status Cluster::ask_metadata(const Address& address) {
   request.allow_auto_topic_creation = false;
   if (!only_.empty()) request.topics.emplace().push_back({{}, only_});
   answering_ = address;
-  auto response = ask<wire::MetadataResponse>(any_node, request, client::metadata_version_max);
-  if (!response) return response.error();
-  if (response->brokers.empty())
+  auto response = TAKE(ask<wire::MetadataResponse>(any_node, request, client::metadata_version_max));
+  if (response.brokers.empty())
     return Error{Code::timeout, fmt::format("broker {}: has not joined its cluster yet", address_text(address))};
 
-  id_ = response->cluster_id.value_or("");
+  id_ = response.cluster_id.value_or("");
   brokers_.clear();
-  for (const auto& broker : response->brokers)
+  for (const auto& broker : response.brokers)
     brokers_[broker.node_id] = {broker.host, static_cast<std::uint16_t>(broker.port)};
-  controller_ = brokers_.contains(response->controller_id) ? response->controller_id : any_node;
-  only_denied_ = !only_.empty() && !response->topics.empty() && is_denial(response->topics[0].error_code);
+  controller_ = brokers_.contains(response.controller_id) ? response.controller_id : any_node;
+  only_denied_ = !only_.empty() && !response.topics.empty() && is_denial(response.topics[0].error_code);
   std::map<std::string, Topic> by_name;
-  for (auto& topic : response->topics)
+  for (auto& topic : response.topics)
     if (topic.name && !topic.partitions.empty()) by_name[*topic.name] = topic_from(topic);
   topics_.clear();
   for (auto& [name, topic] : by_name) topics_.push_back(std::move(topic));

@@ -99,10 +99,9 @@ Result<Response> Cluster::ask(NodeId node, const Request& request, wire::Version
   const auto encode = [&](wire::Version version, std::int32_t id, Buffer& out) {
     wire::encode_request({Request::api.key, version, id, link_options_.client_id}, request, out);
   };
-  const auto version = exchange(node, {&Request::api, version_max, encode});
-  if (!version) return version.error();
+  const auto version = TAKE(exchange(node, {&Request::api, version_max, encode}));
   Response response;
-  if (!wire::decode(response_, *version, response))
+  if (!wire::decode(response_, version, response))
     return Error{Code::corrupt, std::string("the broker sent a malformed response to ") + Request::api.name};
   if constexpr (requires { response.throttle_time_ms; }) obey_quota(node, response.throttle_time_ms);
   return response;

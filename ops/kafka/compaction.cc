@@ -10,16 +10,14 @@ namespace edgelog::ops {
 
 Result<bool> deletes_settings(Cluster& cluster, const std::string& topic) {
   if (!cluster.topic(topic)) return false;
-  const auto settings = topic_settings(cluster, topic);
-  TRY(settings);
+  const auto settings = TAKE(topic_settings(cluster, topic));
   return std::ranges::any_of(
-      *settings, [](const TopicSetting& one) { return one.name == "cleanup.policy" && one.value != "compact"; });
+      settings, [](const TopicSetting& one) { return one.name == "cleanup.policy" && one.value != "compact"; });
 }
 
 Status keep_settings(Cluster& cluster, const std::string& topic) {
-  const auto deletes = deletes_settings(cluster, topic);
-  TRY(deletes);
-  if (!*deletes) return Ok{};
+  const auto deletes = TAKE(deletes_settings(cluster, topic));
+  if (!deletes) return Ok{};
   const Status changed = change_settings(cluster, topic, {{"cleanup.policy", "compact"}});
   if (changed) return Ok{};
   return Error{changed.error().code,

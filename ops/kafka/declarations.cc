@@ -43,18 +43,16 @@ Result<StoredDeclaration> read_stored_declaration(Cluster& cluster, const std::s
 
 // The epochs are asked for after the offsets, so that no record before these has a later one.
 Result<fleet::LogPlace> log_place_at(Cluster& cluster, std::string_view name, std::int64_t time_ms) {
-  const auto offsets = offsets_at(cluster, std::string(name), time_ms);
-  if (!offsets) return offsets.error();
+  const auto offsets = TAKE(offsets_at(cluster, std::string(name), time_ms));
   fleet::LogPlace place;
-  for (const std::int64_t offset : *offsets) place.partitions.push_back({LeaderEpoch{0}, Offset{offset}});
+  for (const std::int64_t offset : offsets) place.partitions.push_back({LeaderEpoch{0}, Offset{offset}});
   wire::MetadataRequest request;
   request.allow_auto_topic_creation = false;
   request.topics.emplace().emplace_back().name = std::string(name);
   const auto attempt = [&]() -> Status {
-    const auto response = cluster.ask<wire::MetadataResponse>(cluster.leader(name, PartitionIndex{0}), request,
-                                                              client::metadata_version_max);
-    if (!response) return response.error();
-    for (const auto& topic : response->topics) {
+    const auto response = TAKE(cluster.ask<wire::MetadataResponse>(cluster.leader(name, PartitionIndex{0}), request,
+                                                                   client::metadata_version_max));
+    for (const auto& topic : response.topics) {
       TRY(check(topic.error_code, name));
       place.topic_id = topic.topic_id;
       for (const auto& partition : topic.partitions)
@@ -70,38 +68,32 @@ Result<fleet::LogPlace> log_place_at(Cluster& cluster, std::string_view name, st
 // What is older than the wait has never been a command, unless the topic has been declared all the time.
 Result<fleet::Bookmark> first_bookmark(Cluster& cluster, const std::string& topic,
                                        const fleet::Declaration& declaration, const StoredDeclaration& before) {
-  const auto handovers = log_place_at(cluster, fleet::handovers_topic, at_end);
-  if (!handovers) return handovers.error();
+  const auto handovers = TAKE(log_place_at(cluster, fleet::handovers_topic, at_end));
   if (before.declaration && before.bookmark && before.bookmark->commands.topic_id == declaration.topic_id)
-    return fleet::Bookmark{before.bookmark->commands, *handovers, before.bookmark->outcomes};
+    return fleet::Bookmark{before.bookmark->commands, handovers, before.bookmark->outcomes};
   const std::int64_t from_ms = declaration.since.value() - to_millis(declaration.wait);
-  const auto outcomes = log_place_at(cluster, uplink::outcomes_topic, from_ms);
-  if (!outcomes) return outcomes.error();
-  const auto commands = log_place_at(cluster, topic, from_ms);
-  if (!commands) return commands.error();
-  return fleet::Bookmark{*commands, *handovers, *outcomes};
+  const auto outcomes = TAKE(log_place_at(cluster, uplink::outcomes_topic, from_ms));
+  const auto commands = TAKE(log_place_at(cluster, topic, from_ms));
+  return fleet::Bookmark{commands, handovers, outcomes};
 }
 
 // Completes a declaration that replaces none that holds, and puts its bookmark.
 Status begin_declaration(Cluster& cluster, const std::string& topic, const StoredDeclaration& before,
                          fleet::Declaration& declaration, TableWriter& writer) {
   if (before.declaration) declaration.since = std::max(declaration.since, before.declaration->since + milliseconds(1));
-  const auto bookmark = first_bookmark(cluster, topic, declaration, before);
-  if (!bookmark) return bookmark.error();
-  const auto end = log_place_at(cluster, topic, at_end);
-  if (!end) return end.error();
-  declaration.end = end->in(declaration.topic_id, 0);
+  const auto bookmark = TAKE(first_bookmark(cluster, topic, declaration, before));
+  const auto end = TAKE(log_place_at(cluster, topic, at_end));
+  declaration.end = end.in(declaration.topic_id, 0);
   declaration.again = before.bookmark && before.bookmark->commands.topic_id == declaration.topic_id;
-  writer.put(fleet::bookmark_key(topic), fleet::encode(*bookmark));
+  writer.put(fleet::bookmark_key(topic), fleet::encode(bookmark));
   return Ok{};
 }
 
 }  // namespace
 
 Result<std::optional<fleet::Declaration>> read_declaration(Cluster& cluster, const std::string& topic) {
-  const auto stored = read_stored_declaration(cluster, topic);
-  if (!stored) return stored.error();
-  return stored->declaration;
+  const auto stored = TAKE(read_stored_declaration(cluster, topic));
+  return stored.declaration;
 }
 
 bool holds(const fleet::Declaration& declaration, const Cluster& cluster, const std::string& topic) {
@@ -127,8 +119,7 @@ Status declare_for_commands(Cluster& cluster, const std::string& topic, Duration
   TRY(ensure_table(cluster, std::string(fleet::sites_topic)));
   TRY(ensure_command_log(cluster, uplink::outcomes_topic, "CreateTime"));
   TRY(ensure_command_log(cluster, fleet::handovers_topic, "LogAppendTime"));
-  const auto before = read_stored_declaration(cluster, topic);
-  if (!before) return before.error();
+  const auto before = TAKE(read_stored_declaration(cluster, topic));
   const auto commands = cluster.topic(topic), handovers = cluster.topic(fleet::handovers_topic);
   if (!commands || !handovers) return commands ? handovers.error() : commands.error();
   if (commands->id == Uuid{})
@@ -136,12 +127,12 @@ Status declare_for_commands(Cluster& cluster, const std::string& topic, Duration
   constexpr std::size_t secret_bytes = 32;
   TableWriter writer(cluster, std::string(fleet::sites_topic));
   fleet::Declaration declaration{commands->id, handovers->id, wait, io::wall_now()};
-  if (before->declaration && holds(*before->declaration, cluster, topic))
-    declaration = *before->declaration;
+  if (before.declaration && holds(*before.declaration, cluster, topic))
+    declaration = *before.declaration;
   else
-    TRY(begin_declaration(cluster, topic, *before, declaration, writer));
+    TRY(begin_declaration(cluster, topic, before, declaration, writer));
   declaration.wait = wait;
-  if (!before->has_secret)
+  if (!before.has_secret)
     writer.put(std::string(fleet::command_secret_key), fleet::encode_command_secret(sasl::random_bytes(secret_bytes)));
   writer.put(fleet::declaration_key(topic), fleet::encode(declaration));
   return writer.flush();

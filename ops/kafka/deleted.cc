@@ -33,10 +33,9 @@ DeletedHistories parse_deleted(const std::string& state) {
 Result<std::string> await_action(Cluster& cluster, std::string_view name, const std::string& value,
                                  const Waiting& waiting) {
   for (;; cluster.pause(milliseconds(250))) {
-    auto answer = ask_action(cluster, name, value);
-    if (!answer) return answer.error();
-    if (!answer->goes_on) return std::move(answer->message);
-    waiting(answer->message);
+    auto answer = TAKE(ask_action(cluster, name, value));
+    if (!answer.goes_on) return std::move(answer.message);
+    waiting(answer.message);
   }
 }
 
@@ -73,15 +72,13 @@ Status purge_histories(Cluster& cluster, const std::vector<std::string>& ids, co
 }
 
 Result<WallMillis> bucket_in_use_until(Cluster& cluster) {
-  const auto answer = ask_action(cluster, wire::take_over_action, std::string(wire::take_over_claims));
-  if (!answer) return answer.error();
-  return WallMillis{text::to_number<std::int64_t>(answer->message).value_or(0)};
+  const auto answer = TAKE(ask_action(cluster, wire::take_over_action, std::string(wire::take_over_claims)));
+  return WallMillis{text::to_number<std::int64_t>(answer.message).value_or(0)};
 }
 
 Result<DeletedHistories> preview_take_over(Cluster& cluster, const Waiting& waiting) {
-  const auto state = await_action(cluster, wire::take_over_action, std::string(wire::take_over_preview), waiting);
-  if (!state) return state.error();
-  return parse_deleted(*state);
+  const auto state = TAKE(await_action(cluster, wire::take_over_action, std::string(wire::take_over_preview), waiting));
+  return parse_deleted(state);
 }
 
 Status take_over_bucket(Cluster& cluster, bool from_running) {

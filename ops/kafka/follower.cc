@@ -14,14 +14,13 @@ Status Follower::read_on(const Reader::Visit& visit) {
   if (!next_.empty() && (!topic || topic->id != id_)) return replaced();
   if (!topic) return Ok{};
   id_ = topic->id;
-  const auto ends = offsets_at(cluster_, topic_, at_end);
-  if (!ends) return ends.error();
-  next_.resize(ends->size());
+  const auto ends = TAKE(offsets_at(cluster_, topic_, at_end));
+  next_.resize(ends.size());
   bool wanted = true;
   const Reader::Visit take = [&](const EventView& record) { return wanted = visit(record); };
-  for (std::size_t i = 0; i < ends->size(); ++i) {
-    if ((*ends)[i] < next_[i]) return replaced();
-    for (Range range{PartitionIndex{static_cast<std::int32_t>(i)}, next_[i], (*ends)[i]}; range.size() > 0;) {
+  for (std::size_t i = 0; i < ends.size(); ++i) {
+    if (ends[i] < next_[i]) return replaced();
+    for (Range range{PartitionIndex{static_cast<std::int32_t>(i)}, next_[i], ends[i]}; range.size() > 0;) {
       const Status read = reader_.read_retrying(topic_, range, take);
       next_[i] = range.from;
       if (!read) return Error{read.error().code == Code::corrupt ? Code::io : read.error().code, read.error().what};

@@ -95,9 +95,8 @@ Status read_consumers(Cluster& cluster, NodeId coordinator, Group& group, Positi
 
 Status read_members(Cluster& cluster, NodeId coordinator, Group& group, Positions& positions) {
   const auto response =
-      cluster.ask<wire::DescribeGroupsResponse>(coordinator, wire::DescribeGroupsRequest{{group.name}});
-  if (!response) return response.error();
-  for (const auto& told : response->groups) {
+      TAKE(cluster.ask<wire::DescribeGroupsResponse>(coordinator, wire::DescribeGroupsRequest{{group.name}}));
+  for (const auto& told : response.groups) {
     TRY(check(told.error_code, "group " + group.name));
     // This request calls every group dead that is not a classic one.
     if (told.group_state == "Dead") return read_consumers(cluster, coordinator, group, positions);
@@ -114,14 +113,13 @@ Status read_members(Cluster& cluster, NodeId coordinator, Group& group, Position
 Status describe_group(Cluster& cluster, NodeId coordinator, Group& group) {
   Positions positions;
   TRY(read_members(cluster, coordinator, group, positions));
-  const auto response =
-      cluster.ask<wire::OffsetFetchResponse>(coordinator, wire::OffsetFetchRequest{group.name}, last_with_one_group);
-  if (!response) return response.error();
-  TRY(check(response->error_code, "group " + group.name));
-  for (const auto& topic : response->topics)
+  const auto response = TAKE(
+      cluster.ask<wire::OffsetFetchResponse>(coordinator, wire::OffsetFetchRequest{group.name}, last_with_one_group));
+  TRY(check(response.error_code, "group " + group.name));
+  for (const auto& topic : response.topics)
     for (const auto& partition : topic.partitions)
       positions[{topic.name, partition.partition_index}].committed = partition.committed_offset.value();
-  const std::set<std::string> former_inputs = former_inputs_in(group.name, *response);
+  const std::set<std::string> former_inputs = former_inputs_in(group.name, response);
   for (auto& [place, position] : positions) {
     if (former_inputs.contains(place.first)) continue;
     std::tie(position.topic, position.partition) = place;
@@ -134,11 +132,10 @@ Status describe_group(Cluster& cluster, NodeId coordinator, Group& group) {
 Status at_coordinator(Cluster& cluster, const std::string& group, const std::function<Status(NodeId)>& attempt) {
   constexpr wire::Version last_with_one_key = 3;
   return cluster.retrying([&]() -> Status {
-    const auto found = cluster.ask<wire::FindCoordinatorResponse>(
-        Cluster::any_node, wire::FindCoordinatorRequest{group}, last_with_one_key);
-    if (!found) return found.error();
-    TRY(check(found->error_code, "group " + group));
-    return attempt(found->node_id);
+    const auto found = TAKE(cluster.ask<wire::FindCoordinatorResponse>(
+        Cluster::any_node, wire::FindCoordinatorRequest{group}, last_with_one_key));
+    TRY(check(found.error_code, "group " + group));
+    return attempt(found.node_id);
   });
 }
 
@@ -269,10 +266,9 @@ Result<std::vector<OffsetMetadata>> read_offset_metadata(Cluster& cluster, const
   std::vector<OffsetMetadata> texts;
   const Status answered = at_coordinator(cluster, group, [&](NodeId node) -> Status {
     const auto response =
-        cluster.ask<wire::OffsetFetchResponse>(node, wire::OffsetFetchRequest{group}, last_with_one_group);
-    if (!response) return response.error();
-    TRY(check(response->error_code, "group " + group));
-    for (const auto& topic : response->topics)
+        TAKE(cluster.ask<wire::OffsetFetchResponse>(node, wire::OffsetFetchRequest{group}, last_with_one_group));
+    TRY(check(response.error_code, "group " + group));
+    for (const auto& topic : response.topics)
       for (const auto& partition : topic.partitions) texts.push_back({topic.name, partition.metadata.value_or("")});
     return Ok{};
   });
@@ -288,9 +284,8 @@ Status commit_positions(Cluster& cluster, const std::string& group, const std::v
     request.topics.back().partitions.push_back({position.partition, Offset{position.committed}});
   }
   return at_coordinator(cluster, group, [&](NodeId node) -> Status {
-    const auto response = cluster.ask<wire::OffsetCommitResponse>(node, request);
-    if (!response) return response.error();
-    for (const auto& topic : response->topics)
+    const auto response = TAKE(cluster.ask<wire::OffsetCommitResponse>(node, request));
+    for (const auto& topic : response.topics)
       for (const auto& partition : topic.partitions) TRY(check_change(partition.error_code, group));
     return Ok{};
   });
@@ -298,9 +293,8 @@ Status commit_positions(Cluster& cluster, const std::string& group, const std::v
 
 Status delete_group(Cluster& cluster, const std::string& group) {
   return at_coordinator(cluster, group, [&](NodeId node) -> Status {
-    const auto response = cluster.ask<wire::DeleteGroupsResponse>(node, wire::DeleteGroupsRequest{{group}});
-    if (!response) return response.error();
-    for (const auto& result : response->results) TRY(check_change(result.error_code, group));
+    const auto response = TAKE(cluster.ask<wire::DeleteGroupsResponse>(node, wire::DeleteGroupsRequest{{group}}));
+    for (const auto& result : response.results) TRY(check_change(result.error_code, group));
     return Ok{};
   });
 }

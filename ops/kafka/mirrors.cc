@@ -12,15 +12,14 @@ bool is_compacted(const std::vector<TopicSetting>& settings) {
 }
 
 Result<std::string> mirroring_source(Cluster& cluster, const std::string& topic, std::int64_t offsets_max) {
-  auto ranges = ranges_since(cluster, topic, at_start);
-  TRY(ranges);
+  auto ranges = TAKE(ranges_since(cluster, topic, at_start));
   std::string source;
   const Reader::Visit find = [&](const EventView& record) {
     source = record.header(text::mirror_header);
     return source.empty();
   };
   Reader reader(cluster);
-  for (Range& range : *ranges) {
+  for (Range& range : ranges) {
     range.from = std::max(range.from, range.to - offsets_max);
     while (source.empty() && range.size() > 0) TRY(reader.read_retrying(topic, range, find));
   }

@@ -62,9 +62,8 @@ Result<std::vector<Address>> parse_addresses(std::string_view setting, std::stri
 Result<std::string> login_file(const ClusterSettings& settings) { return find_login_file(settings); }
 
 Result<std::vector<Address>> registered_workers(const ClusterSettings& settings) {
-  const auto file = find_login_file(settings);
-  if (!file) return file.error();
-  return parse_addresses(*file + ": workers", file->empty() ? "" : list_in(*file, "workers"));
+  const auto file = TAKE(find_login_file(settings));
+  return parse_addresses(file + ": workers", file.empty() ? "" : list_in(file, "workers"));
 }
 
 bool names_a_log(const ClusterSettings& settings) {
@@ -89,19 +88,16 @@ std::string connection_advice(const ClusterSettings& settings) {
 
 Result<ClusterOptions> cluster_options(const ClusterSettings& settings) {
   std::string brokers = or_environment(settings.brokers, "EDGELOG_BROKERS");
-  const auto file = find_login_file(settings);
-  if (!file) return file.error();
+  const auto file = TAKE(find_login_file(settings));
   config::KafkaProperties properties;
-  if (!file->empty()) {
-    if (const Status read = config::read_kafka_file(*file, properties); !read)
+  if (!file.empty()) {
+    if (const Status read = config::read_kafka_file(file, properties); !read)
       return Error{Code::invalid, read.error().what};
-    if (brokers.empty()) brokers = list_in(*file, "brokers");
+    if (brokers.empty()) brokers = list_in(file, "brokers");
   }
-  const auto addresses = parse_addresses("brokers", brokers.empty() ? "127.0.0.1:9092" : brokers);
-  if (!addresses) return addresses.error();
-  const auto security = io::read_kafka_security(properties);
-  if (!security) return security.error();
-  return ClusterOptions{*addresses, settings.timeout, *security};
+  const auto addresses = TAKE(parse_addresses("brokers", brokers.empty() ? "127.0.0.1:9092" : brokers));
+  const auto security = TAKE(io::read_kafka_security(properties));
+  return ClusterOptions{addresses, settings.timeout, security};
 }
 
 }  // namespace edgelog::ops

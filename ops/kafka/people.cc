@@ -69,18 +69,16 @@ Result<Person> identify_person(const ClusterOptions& console, const std::string&
   auto salt = password ? log_in_as(options_with_login(console, name, *password)) : Result<std::string>(std::string());
   TRY(salt);
   if (name == "admin" && password) {
-    const auto superuser = is_superuser(options_with_login(console, name, *password));
-    TRY(superuser);
+    const auto superuser = TAKE(is_superuser(options_with_login(console, name, *password)));
     // Each start of each broker gives its password another salt.
-    if (*superuser) return Person{name, std::nullopt, true, true};
+    if (superuser) return Person{name, std::nullopt, true, true};
   }
   Cluster cluster(console);
   TRY(cluster.refresh(watch_topic));
-  const auto user = read_user(cluster, name);
-  if (!user) return user.error();
-  if (password && salt->empty()) salt = salt_by_scram(options_with_login(console, name, *password), *user);
+  const auto user = TAKE(read_user(cluster, name));
+  if (password && salt->empty()) salt = salt_by_scram(options_with_login(console, name, *password), user);
   TRY(salt);
-  return person_of(name, *user, *salt);
+  return person_of(name, user, *salt);
 }
 
 }  // namespace edgelog::ops

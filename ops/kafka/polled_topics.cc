@@ -46,16 +46,15 @@ Result<std::string> PolledTopics::ask_metadata_digest() {
 
 Status PolledTopics::refresh() {
   const std::string before = std::exchange(metadata_digest_, {});
-  const auto digest = ask_metadata_digest();
-  TRY(digest);
-  if (!digest->empty() && *digest == before) {
+  const auto digest = TAKE(ask_metadata_digest());
+  if (!digest.empty() && digest == before) {
     metadata_digest_ = before;
     return Ok{};
   }
   has_copied_ = false;
   TRY(cluster_.refresh());
   // A fault may have begun after the digest was made, and its end would then bring the same digest back.
-  if (std::ranges::none_of(cluster_.topics(), has_fault)) metadata_digest_ = *digest;
+  if (std::ranges::none_of(cluster_.topics(), has_fault)) metadata_digest_ = digest;
   if (digests_due_ == never) digests_due_ = {};
   return Ok{};
 }

@@ -27,12 +27,12 @@ Status check_quotas(wire::ErrorCode code, const std::optional<std::string>& mess
 }
 
 Result<std::map<QuotaParty, QuotaRates>> ask_quotas(Cluster& cluster, NodeId node) {
-  const auto response = cluster.ask<wire::DescribeClientQuotasResponse>(node, wire::DescribeClientQuotasRequest{});
-  if (!response) return response.error();
-  TRY(check_quotas(response->error_code, response->error_message));
+  const auto response =
+      TAKE(cluster.ask<wire::DescribeClientQuotasResponse>(node, wire::DescribeClientQuotasRequest{}));
+  TRY(check_quotas(response.error_code, response.error_message));
   std::map<QuotaParty, QuotaRates> all;
-  if (!response->entries) return all;
-  for (const auto& entry : *response->entries) {
+  if (!response.entries) return all;
+  for (const auto& entry : *response.entries) {
     QuotaParty party;
     for (const auto& part : entry.entity)
       for (const auto& [type, name] : quota_types)

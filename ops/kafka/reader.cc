@@ -39,10 +39,9 @@ Error unread(const std::string& topic, const Range& range, const Error& cause) {
 
 Result<bool> visit_batch(Bytes batch, const record::BatchHeader& header, Range& range, const Reader::Visit& visit,
                          record::Scratch& scratch) {
-  auto records = record::open_records(batch, header, scratch, record::Limits{}.plain_bytes_max);
-  if (!records) return records.error();
+  auto records = TAKE(record::open_records(batch, header, scratch, record::Limits{}.plain_bytes_max));
   const bool append_time = header.has(record::attribute::log_append_time);
-  for (EventView event{range.partition}; records->next(event.record);) {
+  for (EventView event{range.partition}; records.next(event.record);) {
     event.offset = header.base_offset.value() + event.record.offset_delta;
     if (event.offset >= range.to) return true;
     // A copy of a topic has another producer, but the first record of each batch keeps its header.
@@ -54,7 +53,7 @@ Result<bool> visit_batch(Bytes batch, const record::BatchHeader& header, Range& 
     range.from = event.offset + 1;
     if (!visit(event)) return false;
   }
-  if (!records->ok()) return Error{Code::corrupt, "malformed record"};
+  if (!records.ok()) return Error{Code::corrupt, "malformed record"};
   return true;
 }
 
@@ -67,13 +66,12 @@ RecordBounds bounds_of_batch(PartitionIndex partition, const record::BatchHeader
 // Every record that a Reader gives passes here. False: `visit` has had enough.
 Result<bool> visit_kept(std::string_view topic, Bytes batch, const record::BatchHeader& header, Range& range,
                         const TakenBack& taken_back, const Reader::Visit& visit, record::Scratch& scratch) {
-  const auto is_affected = taken_back.may_have(topic, bounds_of_batch(range.partition, header));
-  TRY(is_affected);
+  const auto is_affected = TAKE(taken_back.may_have(topic, bounds_of_batch(range.partition, header)));
   const auto unless_taken_back = [&](const EventView& event) {
     return taken_back.has(topic, {event.partition, event.offset, event.time_ms, event.producer}) || visit(event);
   };
-  auto more = *is_affected ? visit_batch(batch, header, range, unless_taken_back, scratch)
-                           : visit_batch(batch, header, range, visit, scratch);
+  auto more = is_affected ? visit_batch(batch, header, range, unless_taken_back, scratch)
+                          : visit_batch(batch, header, range, visit, scratch);
   if (more) return more;
   return Error{Code::corrupt,
                fmt::format("{} {}:{}: {}", topic, range.partition.value(), range.from, more.error().what)};
@@ -86,11 +84,10 @@ Result<std::int64_t> disk_start(Cluster& cluster, const std::string& topic, Part
   wire::ListOffsetsRequest request;
   request.timeout_ms = cluster.timeout_ms();
   request.topics.push_back({topic, {{partition, LeaderEpoch{-1}, earliest_local}}});
-  const auto response = cluster.ask<wire::ListOffsetsResponse>(cluster.leader(topic, partition), request);
-  if (!response) return response.error();
-  if (response->topics.empty() || response->topics[0].partitions.empty())
+  const auto response = TAKE(cluster.ask<wire::ListOffsetsResponse>(cluster.leader(topic, partition), request));
+  if (response.topics.empty() || response.topics[0].partitions.empty())
     return Error{Code::corrupt, "the broker sent an empty response to ListOffsets"};
-  const auto& told = response->topics[0].partitions[0];
+  const auto& told = response.topics[0].partitions[0];
   if (told.error_code == wire::ErrorCode::unsupported_version) return std::int64_t{0};  // Such a broker has no bucket.
   TRY(check(told.error_code, "the leader cannot read them"));
   return told.offset.value();
@@ -200,24 +197,22 @@ Status Reader::unpack(std::string_view topic, Bytes batches, Range range, const 
                       const Visit& visit) {
   record::Scratch scratch;
   while (const auto batch = record::next_batch(batches)) {
-    const auto more = visit_kept(topic, *batch, *record::parse_header(*batch), range, taken_back, visit, scratch);
-    TRY(more);
-    if (!*more) break;
+    const auto more = TAKE(visit_kept(topic, *batch, *record::parse_header(*batch), range, taken_back, visit, scratch));
+    if (!more) break;
   }
   return Ok{};
 }
 
 Status Reader::read_batches(const std::string& topic, Range& range, const TakeBatch& take, std::int64_t bytes_max) {
   bucket_end_.reset();
-  const auto fetched = fetch_conclusive(topic, range, bytes_max);
-  if (!fetched) return fetched.error();
-  if (fetched->error_code == wire::ErrorCode::offset_out_of_range) return skip_deleted(topic, range);
+  const auto fetched = TAKE(fetch_conclusive(topic, range, bytes_max));
+  if (fetched.error_code == wire::ErrorCode::offset_out_of_range) return skip_deleted(topic, range);
   const auto place = [&] { return fmt::format("{} {}:{}", topic, range.partition.value(), range.from); };
-  TRY(check(fetched->error_code, place()));
+  TRY(check(fetched.error_code, place()));
 
   const std::int64_t began = range.from;
-  client::AbortedTransactions aborted(*fetched);
-  Bytes rest = fetched->records.value_or(Bytes{});
+  client::AbortedTransactions aborted(fetched);
+  Bytes rest = fetched.records.value_or(Bytes{});
   for (auto batch = record::next_batch(rest); batch && range.size() > 0; batch = record::next_batch(rest)) {
     const auto header = record::parse_header(*batch);
     if (!header || header->magic != record::magic_v2 || header->crc != record::compute_crc(*batch))
@@ -232,7 +227,7 @@ Status Reader::read_batches(const std::string& topic, Range& range, const TakeBa
     range.from = std::clamp(header->next_offset().value(), range.from, range.to);
   }
   if (range.from > began) return Ok{};
-  if (!is_empty(*fetched, range)) return Error{Code::timeout, place() + ": not readable yet"};
+  if (!is_empty(fetched, range)) return Error{Code::timeout, place() + ": not readable yet"};
   range.from = range.to;  // compaction has left nothing here
   return Ok{};
 }
@@ -257,13 +252,12 @@ std::optional<std::int64_t> Reader::marker_time(const std::string& topic, Range&
 
 // Retention may overtake a reader.
 Status Reader::skip_deleted(const std::string& topic, Range& range) {
-  const auto starts = offsets_at(cluster_, topic, at_start);
-  if (!starts) return starts.error();
+  const auto starts = TAKE(offsets_at(cluster_, topic, at_start));
   const auto at = static_cast<std::size_t>(range.partition.value());
-  if (at >= starts->size() || (*starts)[at] <= range.from)
+  if (at >= starts.size() || starts[at] <= range.from)
     return Error{Code::io, fmt::format("{} {}:{} is beyond the end: the topic was replaced", topic, at, range.from)};
   was_overtaken_ = true;
-  range.from = std::min((*starts)[at], range.to);
+  range.from = std::min(starts[at], range.to);
   return Ok{};
 }
 

@@ -42,8 +42,7 @@ bool add_refusal(const EventView& letter, const Object& told, RefusalsByCause& p
 Status add_dead_letters(Cluster& cluster, Coverage& coverage) {
   const std::string topic(uplink::dead_letter_topic);
   if (!cluster.topic(topic)) return Ok{};
-  auto ranges = ranges_since(cluster, topic, coverage.asked.from_ms);
-  TRY(ranges);
+  auto ranges = TAKE(ranges_since(cluster, topic, coverage.asked.from_ms));
   ReplayLedger replays(cluster);
   if (const auto read = replays.read_on(); !read && read.error().code != Code::denied) return read.error();
   RefusalsByCause periods;
@@ -56,7 +55,7 @@ Status add_dead_letters(Cluster& cluster, Coverage& coverage) {
     return true;
   };
   Reader reader(cluster);
-  for (Range& range : *ranges)
+  for (Range& range : ranges)
     while (range.size() > 0 && counted < counted_letters_max) TRY(reader.read_retrying(topic, range, visit));
   for (const auto& [cause, period] : periods) coverage.periods.push_back(period);
   std::ranges::stable_sort(coverage.periods, {}, [](const CoveredPeriod& period) { return period.span.from_ms; });

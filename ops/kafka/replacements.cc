@@ -61,13 +61,12 @@ Result<ReplacementList> ReplacementList::read(const Cluster& like) {
 }
 
 Status ReplacementList::publish(Cluster& cluster, const MeterMarks& marks) {
-  auto published = read(cluster);
-  TRY(published);
+  auto published = TAKE(read(cluster));
   std::map<std::string, std::optional<std::string>> changes;
-  for (const auto& [key, replaced] : published->by_record_key_) changes[key] = std::nullopt;
+  for (const auto& [key, replaced] : published.by_record_key_) changes[key] = std::nullopt;
   for (const auto& [site, meters] : marks.by_site())
     for (const auto& [meter, marked] : meters) {
-      if (std::ranges::equal(marked.replaced, published->of(meter)))
+      if (std::ranges::equal(marked.replaced, published.of(meter)))
         changes.erase(replacements_key(meter));
       else if (!marked.replaced.empty())
         changes[replacements_key(meter)] = replacements_value(meter.topic, marked.replaced);

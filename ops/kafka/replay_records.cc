@@ -134,17 +134,16 @@ Status visit_offsets(Cluster& cluster, const std::string& topic, const OffsetsIn
                      const std::function<Status(const EventView&)>& visit) {
   if (const auto found = cluster.topic(topic); !found)
     return found.error().code == Code::not_found ? Status(Ok{}) : found.error();
-  const auto ends = offsets_at(cluster, topic, at_end);
-  TRY(ends);
+  const auto ends = TAKE(offsets_at(cluster, topic, at_end));
   Status visited = Ok{};
   const Reader::Visit take = [&](const EventView& record) {
     if (offsets.contains({record.partition.value(), record.offset})) visited = visit(record);
     return static_cast<bool>(visited);
   };
   Reader reader(cluster);
-  for (auto next = offsets.lower_bound({0, 0}); next != offsets.end() && next->first < std::ssize(*ends);) {
+  for (auto next = offsets.lower_bound({0, 0}); next != offsets.end() && next->first < std::ssize(ends);) {
     Range run = next_run(next, offsets.end());
-    run.to = std::min(run.to, (*ends)[static_cast<std::size_t>(run.partition.value())]);
+    run.to = std::min(run.to, ends[static_cast<std::size_t>(run.partition.value())]);
     while (visited && run.size() > 0) TRY(reader.read_retrying(topic, run, take));
   }
   return visited;

@@ -16,16 +16,14 @@ constexpr std::int64_t step_offsets_max = 1 << 16;  // that the broker sends
 
 Result<std::vector<Range>> ranges_since(Cluster& cluster, const std::string& topic, std::int64_t from_ms,
                                         std::int64_t only) {
-  const auto starts = offsets_at(cluster, topic, from_ms);
-  if (!starts) return starts.error();
-  const auto ends = offsets_at(cluster, topic, at_end);
-  if (!ends) return ends.error();
-  if (only >= std::ssize(*ends))
-    return Error{Code::invalid, fmt::format("topic {} has partitions 0 to {}, not {}", topic, ends->size() - 1, only)};
+  const auto starts = TAKE(offsets_at(cluster, topic, from_ms));
+  const auto ends = TAKE(offsets_at(cluster, topic, at_end));
+  if (only >= std::ssize(ends))
+    return Error{Code::invalid, fmt::format("topic {} has partitions 0 to {}, not {}", topic, ends.size() - 1, only)};
   std::vector<Range> ranges;
-  for (std::size_t i = 0; i < std::min(starts->size(), ends->size()); ++i) {
+  for (std::size_t i = 0; i < std::min(starts.size(), ends.size()); ++i) {
     const PartitionIndex index{static_cast<std::int32_t>(i)};
-    ranges.push_back({index, only < 0 || only == index.value() ? (*starts)[i] : (*ends)[i], (*ends)[i]});
+    ranges.push_back({index, only < 0 || only == index.value() ? starts[i] : ends[i], ends[i]});
   }
   return ranges;
 }
@@ -104,10 +102,9 @@ Status Scan::read_lane(Lane& lane) {
 
 Status Scan::read_earlier(Lane& lane, std::int64_t end) {
   Range part{lane.range.partition, lane.range.from, std::min(lane.range.to, end)};
-  auto step = search_.earlier->read_some(search_, part, found_bytes_max / lanes_.size());
-  if (!step) return step.error();
-  lane.found = std::move(step->found);
-  lane.reached_ms = step->reached_ms.value_or(lane.reached_ms);
+  auto step = TAKE(search_.earlier->read_some(search_, part, found_bytes_max / lanes_.size()));
+  lane.found = std::move(step.found);
+  lane.reached_ms = step.reached_ms.value_or(lane.reached_ms);
   if (search_.newest_first)
     lane.range.to = part.to;
   else

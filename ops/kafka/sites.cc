@@ -50,9 +50,8 @@ SiteRegister read_sites(Cluster& cluster) {
 Status check_may_begin(Cluster& cluster, const SiteRegister& sites) {
   const auto is_mark = [](const auto& change) { return change.first == SiteRegister::mark_key; };
   if (std::ranges::none_of(sites.changes(), is_mark)) return Ok{};
-  const auto viewers = find_site_viewers(cluster);
-  if (!viewers) return viewers.error();
-  if (*viewers != SiteViewers::hidden) return Ok{};
+  const auto viewers = TAKE(find_site_viewers(cluster));
+  if (viewers != SiteViewers::hidden) return Ok{};
   return Error{Code::io,
                "there is no record of the agents' sites, and this login cannot tell whether it was lost, because it "
                "may not read the rights of viewers; give it Describe on the cluster"};
@@ -83,19 +82,18 @@ Result<Snapshot> survey_and_store_sites(Cluster& cluster) {
 }
 
 Result<std::int64_t> mark_old_viewers(Cluster& cluster) {
-  auto users = read_users(cluster);
-  TRY(users);
-  std::erase_if(*users, [](const auto& entry) {
+  auto users = TAKE(read_users(cluster));
+  std::erase_if(users, [](const auto& entry) {
     const auto scope = scope_of(entry.second.rights);
     return !scope || !scope->sites.empty() || entry.second.rights.contains(register_mark);
   });
   // A mark that came before the register would make the upgrade look like a loss.
-  if (!users->empty()) TRY(survey_and_store_sites(cluster));
-  for (const auto& [name, user] : *users) {
+  if (!users.empty()) TRY(survey_and_store_sites(cluster));
+  for (const auto& [name, user] : users) {
     TRY(change_user(cluster, name, {.before = user, .added = {register_mark}}));
     TRY(await_user(cluster, name, [](const User& now) { return now.rights.contains(register_mark); }));
   }
-  return std::int64_t{std::ssize(*users)};
+  return std::int64_t{std::ssize(users)};
 }
 
 Result<Viewers> read_viewers(Cluster& cluster) {
@@ -109,15 +107,13 @@ Result<Viewers> read_viewers(Cluster& cluster) {
 }
 
 Result<bool> has_viewer_of_sites(Cluster& cluster) {
-  const auto viewers = find_site_viewers(cluster);
-  if (!viewers) return viewers.error();
-  return *viewers == SiteViewers::some;
+  const auto viewers = TAKE(find_site_viewers(cluster));
+  return viewers == SiteViewers::some;
 }
 
 Result<bool> has_only_unmarked_viewers(Cluster& cluster) {
-  const auto viewers = find_site_viewers(cluster);
-  if (!viewers) return viewers.error();
-  return *viewers == SiteViewers::unmarked;
+  const auto viewers = TAKE(find_site_viewers(cluster));
+  return viewers == SiteViewers::unmarked;
 }
 
 }  // namespace edgelog::ops

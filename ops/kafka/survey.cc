@@ -47,9 +47,8 @@ Status check_visible(Cluster& cluster, const std::string& topic) {
   wire::MetadataRequest request;
   request.allow_auto_topic_creation = false;
   request.topics.emplace().push_back({{}, topic});
-  const auto response = cluster.ask<wire::MetadataResponse>(Cluster::any_node, request);
-  if (!response) return response.error();
-  for (const auto& told : response->topics)
+  const auto response = TAKE(cluster.ask<wire::MetadataResponse>(Cluster::any_node, request));
+  for (const auto& told : response.topics)
     if (told.error_code == wire::ErrorCode::topic_authorization_failed) return check(told.error_code, "topic " + topic);
   return Ok{};
 }

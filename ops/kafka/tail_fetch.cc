@@ -83,26 +83,23 @@ bool TopicPlace::is_in_same_log(const TopicPlace& other) const {
 }
 
 Result<TopicPlace> end_of_topic(Cluster& cluster, const std::string& topic) {
-  auto ends = ends_with_epochs(cluster, topic);
-  TRY(ends);
-  const auto known = cluster.topic(topic);
-  TRY(known);
-  TopicPlace end{topic, known->id, std::move(*ends), {}};
-  for (const Partition& partition : known->partitions) end.leaders.push_back(partition.leader);
+  auto ends = TAKE(ends_with_epochs(cluster, topic));
+  const auto known = TAKE(cluster.topic(topic));
+  TopicPlace end{topic, known.id, std::move(ends), {}};
+  for (const Partition& partition : known.partitions) end.leaders.push_back(partition.leader);
   return end;
 }
 
 Result<std::vector<TailSteps>> fetch_tails(Cluster& cluster, NodeId leader, const std::vector<TopicPlace>& places,
                                            Duration wait) {
   const Instant began = io::boottime_now();
-  const auto response = cluster.ask<wire::FetchResponse>(leader, tail_request(leader, places, wait));
-  TRY(response);
-  TRY(check(response->error_code, "the topics of followers"));
+  const auto response = TAKE(cluster.ask<wire::FetchResponse>(leader, tail_request(leader, places, wait)));
+  TRY(check(response.error_code, "the topics of followers"));
   // A crowded broker answers at once.
-  if (const Duration left = began + wait - io::boottime_now(); left > Duration{0} && brings_nothing(*response))
+  if (const Duration left = began + wait - io::boottime_now(); left > Duration{0} && brings_nothing(response))
     cluster.pause(left);
   std::vector<TailSteps> steps(places.size());
-  for (const auto& topic : response->topics) {
+  for (const auto& topic : response.topics) {
     // Before version 13, a response names its topics instead.
     const auto place = topic.topic.empty() ? std::ranges::find(places, topic.topic_id, &TopicPlace::id)
                                            : std::ranges::find(places, topic.topic, &TopicPlace::topic);

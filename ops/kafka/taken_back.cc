@@ -24,9 +24,8 @@ struct TakenBack::List {
   Status read_once() {
     const std::lock_guard lock(mutex);
     if (is_read) return Ok{};
-    auto read = read_undone(login);
-    TRY(read);
-    imports = std::move(*read);
+    auto read = TAKE(read_undone(login));
+    imports = std::move(read);
     is_read = true;
     return Ok{};
   }
@@ -56,9 +55,8 @@ Result<bool> TakenBack::may_have(std::string_view topic, const RecordBounds& bou
     has_import = next != list_->imports.end() && next->value() <= bounds.producers.second;
   }
   if (!may_have_erased_events(topic)) return has_import;
-  const auto has_place = list_->places().has_within(topic, bounds.partitions, bounds.offsets);
-  TRY(has_place);
-  return has_import || *has_place;
+  const auto has_place = TAKE(list_->places().has_within(topic, bounds.partitions, bounds.offsets));
+  return has_import || has_place;
 }
 
 // Only an import's record proves that may_have() has read the imports.

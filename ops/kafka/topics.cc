@@ -106,9 +106,8 @@ Result<std::int64_t> search_by_reading(Cluster& cluster, const std::string& topi
 Status mend_search(Cluster& cluster, const Topic& topic, std::int64_t time_ms, Offsets& found) {
   constexpr std::int64_t greatest_timestamp = -3;  // KIP-734
   if (time_ms >= wire::present_leader_epoch) return Ok{};
-  const auto epochs = answers_of(cluster, topic, {wire::present_leader_epoch, &Partition::start});
-  TRY(epochs);
-  if (std::ranges::count(*epochs, unknown) == 0) return Ok{};  // our own broker
+  const auto epochs = TAKE(answers_of(cluster, topic, {wire::present_leader_epoch, &Partition::start}));
+  if (std::ranges::count(epochs, unknown) == 0) return Ok{};  // our own broker
   const auto greatest =
       answers_of(cluster, topic, {.time_ms = greatest_timestamp, .into = &Partition::start, .takes_timestamp = true});
   if (!greatest) return greatest.error().code == Code::timeout ? Status(greatest.error()) : Status(Ok{});
@@ -120,20 +119,19 @@ Status mend_search(Cluster& cluster, const Topic& topic, std::int64_t time_ms, O
   for (std::size_t i = 0; i < found.size(); ++i) {
     if (found[i] != unknown || (*again)[i] != unknown || (*greatest)[i] < time_ms) continue;
     const Partition& partition = topic.partitions[i];
-    const auto offset = search_by_reading(cluster, topic.name, {partition.index, (*starts)[i], partition.end}, time_ms);
-    TRY(offset);
-    found[i] = *offset;
+    const auto offset =
+        TAKE(search_by_reading(cluster, topic.name, {partition.index, (*starts)[i], partition.end}, time_ms));
+    found[i] = offset;
   }
   return Ok{};
 }
 
 // The topic has its ends already. They stay where no event is that late.
 Status move_ends_to(Cluster& cluster, Topic& topic, std::int64_t time_ms) {
-  auto found = answers_of(cluster, topic, {time_ms, &Partition::start, true});
-  TRY(found);
-  if (std::ranges::count(*found, unknown) > 0) TRY(mend_search(cluster, topic, time_ms, *found));
-  for (std::size_t i = 0; i < found->size(); ++i)
-    if ((*found)[i] != unknown) topic.partitions[i].end = (*found)[i];
+  auto found = TAKE(answers_of(cluster, topic, {time_ms, &Partition::start, true}));
+  if (std::ranges::count(found, unknown) > 0) TRY(mend_search(cluster, topic, time_ms, found));
+  for (std::size_t i = 0; i < found.size(); ++i)
+    if (found[i] != unknown) topic.partitions[i].end = found[i];
   return Ok{};
 }
 
@@ -183,9 +181,8 @@ Status with_nearest_setting(Cluster& cluster, Status outcome, const SettingChang
 Result<Offsets> offsets_at(Cluster& cluster, const std::string& name, std::int64_t time_ms) {
   std::vector<Topic> topics;
   const auto attempt = [&]() -> Status {
-    const auto topic = cluster.topic(name);
-    if (!topic) return topic.error();
-    topics = {*topic};
+    const auto topic = TAKE(cluster.topic(name));
+    topics = {topic};
     TRY(list_offsets(cluster, topics, {time_ms >= 0 ? at_end : time_ms, &Partition::end, true}));
     return time_ms >= 0 ? move_ends_to(cluster, topics[0], time_ms) : Ok{};
   };
@@ -282,10 +279,9 @@ Result<std::vector<TopicSetting>> topic_settings(Cluster& cluster, const std::st
   TRY(cluster.topic(topic));
   wire::DescribeConfigsRequest request;
   request.resources.push_back({topic_resource, topic, {}});
-  const auto response = cluster.ask<wire::DescribeConfigsResponse>(Cluster::any_node, request);
-  if (!response) return response.error();
+  const auto response = TAKE(cluster.ask<wire::DescribeConfigsResponse>(Cluster::any_node, request));
   std::vector<TopicSetting> settings;
-  for (const auto& resource : response->results) {
+  for (const auto& resource : response.results) {
     TRY(check(resource.error_code, "topic " + topic, resource.error_message));
     for (const auto& row : resource.configs)
       settings.push_back({row.name, row.value.value_or(""), row.config_source == set_on_topic});

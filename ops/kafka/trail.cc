@@ -33,10 +33,9 @@ Result<std::string> state_of_any_broker(Cluster& cluster, std::string_view name)
 }
 
 Result<std::int64_t> adjust_users_to_trail(Cluster& cluster, bool needs_denials) {
-  const auto users = read_users(cluster);
-  if (!users) return users.error();
+  const auto users = TAKE(read_users(cluster));
   std::int64_t changed = 0;
-  for (const auto& [name, user] : *users) {
+  for (const auto& [name, user] : users) {
     if (name == "*") continue;  // A Deny for everybody would also stop auditors.
     UserChange change{.before = user, .added = missing_trail_rights(user.rights)};
     Rights after = user.rights;
@@ -59,11 +58,10 @@ Status produce_to_trail(Cluster& cluster, Bytes batch) {
   request.timeout_ms = cluster.timeout_ms();
   request.topics.push_back({audit::topic, {{PartitionIndex{0}, batch}}});
   const auto response =
-      cluster.ask<wire::ProduceResponse>(topic ? topic->partitions.at(0).leader : Cluster::any_node, request);
-  if (!response) return response.error();
-  if (response->topics.empty() || response->topics[0].partitions.empty())
+      TAKE(cluster.ask<wire::ProduceResponse>(topic ? topic->partitions.at(0).leader : Cluster::any_node, request));
+  if (response.topics.empty() || response.topics[0].partitions.empty())
     return Error{Code::corrupt, "the broker sent an empty response to Produce"};
-  const auto& result = response->topics[0].partitions[0];
+  const auto& result = response.topics[0].partitions[0];
   if (result.error_code == wire::ErrorCode::topic_authorization_failed)
     return Error{
         Code::io,
@@ -134,9 +132,8 @@ Result<Range> trail_range(Cluster& cluster, const TrailQuery& query) {
                ? trail_not_enabled()
                : Error{Code::locked, "this login may not read the audit trail; that needs the role auditor or admin"};
   const auto ranges =
-      ranges_since(cluster, audit::topic, query.from_ms > margin_ms ? query.from_ms - margin_ms : at_start);
-  if (!ranges) return ranges.error();
-  return ranges->at(0);
+      TAKE(ranges_since(cluster, audit::topic, query.from_ms > margin_ms ? query.from_ms - margin_ms : at_start));
+  return ranges.at(0);
 }
 
 Status read_trail_range(Cluster& cluster, Range range, const Reader::Visit& visit) {
@@ -154,14 +151,13 @@ Result<bool> brokers_protect_trail(Cluster& cluster) {
 }
 
 Result<std::int64_t> enable_trail(Cluster& cluster) {
-  const auto is_protected = brokers_protect_trail(cluster);
-  if (!is_protected) return is_protected.error();
-  if (!*is_protected && state_of_any_broker(cluster, wire::brokers_state))
+  const auto is_protected = TAKE(brokers_protect_trail(cluster));
+  if (!is_protected && state_of_any_broker(cluster, wire::brokers_state))
     return Error{Code::unsupported, "the audit trail needs brokers of version 0.5 or later; upgrade them first"};
-  const auto changed = adjust_users_to_trail(cluster, !*is_protected);
+  const auto changed = adjust_users_to_trail(cluster, !is_protected);
   if (!changed || cluster.topic(audit::topic)) return changed;
   NewTopic topic{audit::topic, 1, -1, {{"retention.ms", audit::retention_ms}}};
-  if (!*is_protected) {
+  if (!is_protected) {
     topic.replicas = static_cast<std::int16_t>(std::min<std::size_t>(3, cluster.brokers().size()));
     topic.settings.insert(
         {{"message.timestamp.type", "LogAppendTime"}, {"retention.bytes", "-1"}, {"cleanup.policy", "delete"}});
@@ -211,10 +207,9 @@ bool TrailQuery::matches(const TrailRow& row) const {
 }
 
 Status read_trail(Cluster& cluster, const TrailQuery& query, const std::function<void(const TrailRow&)>& visit) {
-  const auto range = trail_range(cluster, query);
-  if (!range) return range.error();
+  const auto range = TAKE(trail_range(cluster, query));
   TrailDecoder decoder;
-  return read_trail_range(cluster, *range, [&](const EventView& record) {
+  return read_trail_range(cluster, range, [&](const EventView& record) {
     if (const auto row = decoder.row_of(record); row && query.matches(*row)) visit(*row);
     return true;
   });
@@ -224,13 +219,12 @@ Result<TrailPage> read_trail_page(Cluster& cluster, const TrailQuery& query, std
                                   std::size_t rows_max) {
   constexpr std::int64_t step_offsets = 2000;
   const Instant deadline = io::boottime_now() + milliseconds(250);
-  auto left = trail_range(cluster, query);
-  if (!left) return left.error();
-  left->to = std::min(left->to, before);
+  auto left = TAKE(trail_range(cluster, query));
+  left.to = std::min(left.to, before);
   TrailDecoder decoder;
   TrailPage page;
   do {
-    const Range step{left->partition, std::max(left->from, left->to - step_offsets), left->to};
+    const Range step{left.partition, std::max(left.from, left.to - step_offsets), left.to};
     std::vector<std::pair<std::int64_t, TrailRow>> found;
     TRY(read_trail_range(cluster, step, [&](const EventView& record) {
       if (auto row = decoder.row_of(record); row && query.matches(*row))
@@ -239,9 +233,9 @@ Result<TrailPage> read_trail_page(Cluster& cluster, const TrailQuery& query, std
     }));
     for (; !found.empty() && page.rows.size() < rows_max; found.pop_back())
       page.rows.push_back(std::move(found.back().second));
-    left->to = found.empty() ? step.from : found.back().first + 1;
-  } while (left->size() > 0 && page.rows.size() < rows_max && io::boottime_now() < deadline);
-  if (left->size() > 0) page.next = left->to;
+    left.to = found.empty() ? step.from : found.back().first + 1;
+  } while (left.size() > 0 && page.rows.size() < rows_max && io::boottime_now() < deadline);
+  if (left.size() > 0) page.next = left.to;
   return page;
 }
 

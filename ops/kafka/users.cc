@@ -39,10 +39,9 @@ Status check_users(wire::ErrorCode code, const std::optional<std::string>& messa
 Status ask_rights(Cluster& cluster, NodeId node, const std::string& name, Users& users) {
   wire::DescribeAclsRequest request{acl_any, {}, acl_any, {}, {}, acl_any, acl_any};
   if (!name.empty()) request.principal = principal_of(name);
-  const auto response = cluster.ask<wire::DescribeAclsResponse>(node, request);
-  if (!response) return response.error();
-  TRY(check_users(response->error_code, response->error_message));
-  for (const auto& resource : response->resources)
+  const auto response = TAKE(cluster.ask<wire::DescribeAclsResponse>(node, request));
+  TRY(check_users(response.error_code, response.error_message));
+  for (const auto& resource : response.resources)
     for (const auto& acl : resource.acls)
       if (acl.principal.starts_with(principal_prefix))
         users[acl.principal.substr(principal_prefix.size())].rights.insert(
@@ -55,10 +54,9 @@ Status ask_rights(Cluster& cluster, NodeId node, const std::string& name, Users&
 Status ask_mechanisms(Cluster& cluster, NodeId node, const std::string& name, Users& users) {
   wire::DescribeUserScramCredentialsRequest request;
   if (!name.empty()) request.users.emplace().push_back({name});
-  const auto response = cluster.ask<wire::DescribeUserScramCredentialsResponse>(node, request);
-  if (!response) return response.error();
-  TRY(check_users(response->error_code, response->error_message));
-  for (const auto& result : response->results) {
+  const auto response = TAKE(cluster.ask<wire::DescribeUserScramCredentialsResponse>(node, request));
+  TRY(check_users(response.error_code, response.error_message));
+  for (const auto& result : response.results) {
     if (result.error_code != wire::ErrorCode::resource_not_found)
       TRY(check_users(result.error_code, result.error_message));
     for (const auto& credential : result.credential_infos) users[result.user].mechanisms.insert(credential.mechanism);
@@ -76,9 +74,8 @@ Result<Users> ask_users(Cluster& cluster, NodeId node, const std::string& name) 
 // Apache Kafka refuses a request that names one user twice, so each mechanism has its own.
 Status alter_credential(Cluster& cluster, const wire::AlterUserScramCredentialsRequest& request) {
   return cluster.retrying([&]() -> Status {
-    const auto response = cluster.ask<wire::AlterUserScramCredentialsResponse>(cluster.controller(), request);
-    if (!response) return response.error();
-    for (const auto& result : response->results)
+    const auto response = TAKE(cluster.ask<wire::AlterUserScramCredentialsResponse>(cluster.controller(), request));
+    for (const auto& result : response.results)
       if (result.error_code != wire::ErrorCode::resource_not_found)
         TRY(check_users(result.error_code, result.error_message));
     return Ok{};

@@ -44,11 +44,11 @@ Status Writer::flush() {
 }
 
 Status Writer::get_producer_id() {
-  const auto response = cluster_.ask<wire::InitProducerIdResponse>(Cluster::any_node, wire::InitProducerIdRequest{});
-  if (!response) return response.error();
-  TRY(check(response->error_code, "get a producer id"));
-  producer_.producer_id = response->producer_id;
-  producer_.producer_epoch = std::max(producer_.producer_epoch, response->producer_epoch);
+  const auto response =
+      TAKE(cluster_.ask<wire::InitProducerIdResponse>(Cluster::any_node, wire::InitProducerIdRequest{}));
+  TRY(check(response.error_code, "get a producer id"));
+  producer_.producer_id = response.producer_id;
+  producer_.producer_epoch = std::max(producer_.producer_epoch, response.producer_epoch);
   return Ok{};
 }
 
@@ -59,11 +59,10 @@ Status Writer::send(PartitionIndex partition, Pending& pending) {
   wire::ProduceRequest request;
   request.timeout_ms = cluster_.timeout_ms();
   request.topics.push_back({topic_, {{partition, Bytes(batch)}}});
-  const auto response = cluster_.ask<wire::ProduceResponse>(cluster_.leader(topic_, partition), request);
-  if (!response) return response.error();
-  if (response->topics.empty() || response->topics[0].partitions.empty())
+  const auto response = TAKE(cluster_.ask<wire::ProduceResponse>(cluster_.leader(topic_, partition), request));
+  if (response.topics.empty() || response.topics[0].partitions.empty())
     return Error{Code::corrupt, "the broker sent an empty response to Produce"};
-  const auto& result = response->topics[0].partitions[0];
+  const auto& result = response.topics[0].partitions[0];
   TRY(check(result.error_code, "topic " + topic_, result.error_message));
   const std::int32_t count = pending.batch.count();
   stored_ = {stored_.events + count, partition, result.base_offset + (count - 1)};

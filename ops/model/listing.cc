@@ -51,10 +51,8 @@ Result<Listing> select(const std::vector<Row>& rows, const ListQuery& query, Fig
   const bool descending = query.sort.starts_with('-');
   const std::string_view sort = std::string_view(query.sort).substr(descending ? 1 : 0);
   const bool by_name = sort.empty() || sort == "name";
-  const auto filter = choose(filters, query.show, "show: expected one of");
-  if (!filter) return filter.error();
-  const auto figure = choose(figures, by_name ? "" : sort, "sort: expected one of name,");
-  if (!figure) return figure.error();
+  const auto filter = TAKE(choose(filters, query.show, "show: expected one of"));
+  const auto figure = TAKE(choose(figures, by_name ? "" : sort, "sort: expected one of name,"));
 
   Listing listing;
   for (const auto& each : filters) listing.counts.emplace_back(each.name, 0);
@@ -64,9 +62,9 @@ Result<Listing> select(const std::vector<Row>& rows, const ListQuery& query, Fig
     if constexpr (std::is_same_v<Row, Agent> || std::is_same_v<Row, SiteSummary>)
       if (!std::ranges::all_of(query.labels, [&](const std::string& one) { return rows[i].has_label(one); })) continue;
     for (auto count = listing.counts.begin(); const auto& each : filters) (count++)->second += each.of(rows[i]) > 0;
-    const double rank = by_name ? 0 : figure->of(rows[i]);
+    const double rank = by_name ? 0 : figure.of(rows[i]);
     const std::string_view name = query.presorted ? std::string_view() : rows[i].name;
-    if (filter->of(rows[i]) > 0) order.emplace_back(descending ? -rank : rank, name, i);
+    if (filter.of(rows[i]) > 0) order.emplace_back(descending ? -rank : rank, name, i);
   }
   std::sort(order.begin(), order.end());
   if (by_name && descending) std::reverse(order.begin(), order.end());

@@ -91,9 +91,8 @@ std::optional<Definition> verified_record(const enrol::Key& authority, std::stri
 }
 
 Result<enrol::Key> read_authority(const std::string& path) {
-  const auto pem = io::read_file(path);
-  TRY(pem);
-  const auto certificate = enrol::Certificate::from_pem(*pem);
+  const auto pem = TAKE(io::read_file(path));
+  const auto certificate = enrol::Certificate::from_pem(pem);
   if (!certificate) return Error{Code::corrupt, path + ": expected the certificate of the sites' CA"};
   return certificate->key();
 }

@@ -109,9 +109,8 @@ std::string Subscription::own_jobs_problem() const {
 }
 
 Status Subscription::run(const std::atomic<bool>& stopping) {
-  const auto login = ops::worker_login(options_.worker);
-  TRY(login);
-  ops::Cluster cluster(*login);
+  const auto login = TAKE(ops::worker_login(options_.worker));
+  ops::Cluster cluster(login);
   std::optional<ops::Follower> follower;
   for (; !stopping; worker::wait_for(look_interval, stopping)) {
     const Status looked = look(cluster, follower);

@@ -77,9 +77,8 @@ Status find_lifetimes(Cluster& cluster, std::span<MeterUse* const> meters, Unrea
 Status find_archived_meters(Cluster& cluster, const std::string& site, const std::string& topic, std::int64_t since_ms,
                             ArchivedMeters& found) {
   constexpr std::size_t found_max = 1'000;
-  const auto archive = Archive::open(cluster, topic, {.within = {site}, .from_ms = since_ms}, Prefer::lake);
-  TRY(archive);
-  if (const auto& period = archive->missing(); period && period->is_temporary())
+  const auto archive = TAKE(Archive::open(cluster, topic, {.within = {site}, .from_ms = since_ms}, Prefer::lake));
+  if (const auto& period = archive.missing(); period && period->is_temporary())
     return Error{Code::io, period->sentence};
   Meter last;
   std::int64_t* last_ms = nullptr;  // Rows are clustered by device.
@@ -92,7 +91,7 @@ Status find_archived_meters(Cluster& cluster, const std::string& site, const std
     }
     if (last_ms) *last_ms = std::max(*last_ms, number.at_ms);
   };
-  return visit_numbers(*archive, all_meter_fields(), take, Numerals::counted);
+  return visit_numbers(archive, all_meter_fields(), take, Numerals::counted);
 }
 
 }  // namespace edgelog::ops::use

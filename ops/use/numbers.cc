@@ -50,19 +50,18 @@ std::string sentence_for(const Cluster& cluster, const MissingPeriod& missing) {
 Status read_numbers(Cluster& cluster, const NumberSearch& search, const TakeNumber& take, Unread& missing) {
   const lake::Selection selection{
       .within = search.sites, .keys = search.keys, .from_ms = search.period.from_ms, .to_ms = search.period.to_ms};
-  const auto history = History::open(cluster, search.topic, selection, Prefer::lake);
-  TRY(history);
-  MissingPeriods lacked = history->missing();
+  const auto history = TAKE(History::open(cluster, search.topic, selection, Prefer::lake));
+  MissingPeriods lacked = history.missing();
   std::erase_if(lacked, [&search](const MissingPeriod& one) { return !affects(one, search.shown); });
   if (const auto period = as_one(lacked);
       period && (!missing.makes_incomplete || (missing.has_only_expired && period->makes_incomplete())))
     missing = {sentence_for(cluster, *period), period->makes_incomplete(),
                period->kind == MissingPeriod::Kind::expired};
-  TRY(read_numbers_in_log(*history, cluster, search, take));
+  TRY(read_numbers_in_log(history, cluster, search, take));
   const auto take_row = [&take](const ArchivedNumber& number) {
     if (!number.is_state && std::isfinite(number.value)) take(number.key, number.field, {number.at_ms, number.value});
   };
-  return visit_numbers(history->archive(), search.fields, take_row, Numerals::counted);
+  return visit_numbers(history.archive(), search.fields, take_row, Numerals::counted);
 }
 
 }  // namespace edgelog::ops::use

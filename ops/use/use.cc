@@ -94,9 +94,8 @@ class Collector {
 
 // What does not fit is halved: first the meters, then a meter's bars.
 Status read_parts(Cluster& cluster, std::span<const Part> parts, Unread& missing) {
-  const auto fits = Collector(cluster, parts, missing).run();
-  TRY(fits);
-  if (*fits) return Ok{};
+  const auto fits = TAKE(Collector(cluster, parts, missing).run());
+  if (fits) return Ok{};
   std::vector<Part> all(parts.begin(), parts.end());
   if (parts.size() == 1) {
     const auto [use, spans] = parts[0];

@@ -52,9 +52,8 @@ Query without_counters(Query query) {
 
 Status Answer::open(const std::string& window, bool spans_period) {
   select_.reset();
-  auto query = query_of(question_, period_.topics(), window);
-  if (!query) return query.error();
-  query_ = std::move(*query);
+  auto query = TAKE(query_of(question_, period_.topics(), window));
+  query_ = std::move(query);
   // A running query has to forget a silent meter. A question bridges any pause.
   for (Source& source : query_.sources)
     if (source.silence > 0) source.silence = end_of_time / 4;

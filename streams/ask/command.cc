@@ -126,9 +126,8 @@ Result<std::string> free_result_topic(const Question& question, ops::Cluster& cl
     if (found.error().code == Code::timeout) return found.error();
     return found.error().code == Code::not_found;
   };
-  const auto certain = is_free(name);
-  if (!certain) return certain.error();
-  if (*certain) return name;
+  const auto certain = TAKE(is_free(name));
+  if (certain) return name;
   // This login may not ask. No mapping gives a topic such a name.
   TRY(is_free(name + "-results"));
   return name + "-results";
@@ -196,18 +195,16 @@ bool is_due_to_shortcut(const Status& status, const Period& period) {
 
 Status print_answer(const Question& question, const Query& outline, const Period& period, Answer& answer,
                     const std::string& undelivered) {
-  const auto file = question.save.empty() ? std::string() : answer.file_text();
-  if (!file) return file.error();
-  const auto rows = answer.print();
-  if (!rows) return rows.error();
-  if (*rows == 0 && period.has_input())
+  const auto file = TAKE(question.save.empty() ? std::string() : answer.file_text());
+  const auto rows = TAKE(answer.print());
+  if (rows == 0 && period.has_input())
     tell_user(question,
               fmt::format("no rows; the period has {} events{}", period.records(),
                           period.is_narrow() ? " of the sites, devices and times that the SELECT names" : ""));
   if (!undelivered.empty()) tell_user(question, undelivered);
   TRY(report(question, outline, period, answer));
   if (question.save.empty()) return Ok{};
-  TRY(save_query(question.save, *file));
+  TRY(save_query(question.save, file));
   tell_user(question,
             fmt::format("saved; to run it continuously into the topic {}: edgelog-streams --queries {} --data DIR",
                         question.result_topic, question.save));
@@ -284,27 +281,22 @@ Status read_and_answer(const Question& question, const Query& outline, ops::Clus
 Status ask(Question question) {
   const char* const temporary = std::getenv("TMPDIR");
   const std::string directory = temporary == nullptr ? "/var/tmp" : temporary;
-  const auto options = cluster_options_of(question);
-  if (!options) return options.error();
-  ops::Cluster cluster(*options);
+  const auto options = TAKE(cluster_options_of(question));
+  ops::Cluster cluster(options);
   TRY(find_joined_topics(question, cluster));
-  const auto topics = topics_read_by(question, cluster);
-  if (!topics) return topics.error();
+  const auto topics = TAKE(topics_read_by(question, cluster));
   if (!question.save.empty()) {
-    const auto topic = free_result_topic(question, cluster);
-    if (!topic) return topic.error();
-    question.result_topic = *topic;
+    const auto topic = TAKE(free_result_topic(question, cluster));
+    question.result_topic = topic;
   }
   question.table_copies = std::make_shared<TableCopies>();
-  const auto outline = checked_outline(question, *topics, directory);
-  if (!outline) return outline.error();
-  TRY(with_flags(read_joined_topics(question, *outline, cluster), "--memory or fewer fields"));
-  if (outline->silence > 0) {
-    auto replacements = ops::ReplacementList::read(cluster);
-    TRY(replacements);
-    question.replacements = std::make_shared<const ops::ReplacementList>(std::move(*replacements));
+  const auto outline = TAKE(checked_outline(question, topics, directory));
+  TRY(with_flags(read_joined_topics(question, outline, cluster), "--memory or fewer fields"));
+  if (outline.silence > 0) {
+    auto replacements = TAKE(ops::ReplacementList::read(cluster));
+    question.replacements = std::make_shared<const ops::ReplacementList>(std::move(replacements));
   }
-  return read_and_answer(question, *outline, cluster, directory);
+  return read_and_answer(question, outline, cluster, directory);
 }
 
 }  // namespace

@@ -113,11 +113,10 @@ Status EventStore::replay(const TakeEvent& take) const {
   Event event;
   std::string buffer;
   for (const auto& [bytes, starts] : portions_) {
-    const auto all = bytes.chunk(0, buffer);
-    if (!all) return all.error();
+    const auto all = TAKE(bytes.chunk(0, buffer));
     std::array<std::string_view, key_bins> bins;
-    for (std::size_t i = 0; i < key_bins; ++i) bins[i] = all->substr(starts[i]);
-    for (const char bin : all->substr(starts.back())) {
+    for (std::size_t i = 0; i < key_bins; ++i) bins[i] = all.substr(starts[i]);
+    for (const char bin : all.substr(starts.back())) {
       unpack_event(query_, bins[static_cast<std::size_t>(bin)], event);
       TRY(take(event));
     }
@@ -147,10 +146,9 @@ Status EventStore::replay(Slice slice, const TakeEvent& take) const {
   for (std::size_t at = slice.from; at < slice.to; ++at) {
     const auto& [bytes, starts] = portions_[at % portions_.size()];
     const std::size_t bin = at / portions_.size();
-    auto rest = bytes.part({0, starts[bin], starts[bin + 1] - starts[bin]}, buffer);
-    if (!rest) return rest.error();
-    while (!rest->empty()) {
-      unpack_event(query_, *rest, event);
+    auto rest = TAKE(bytes.part({0, starts[bin], starts[bin + 1] - starts[bin]}, buffer));
+    while (!rest.empty()) {
+      unpack_event(query_, rest, event);
       TRY(take(event));
     }
   }

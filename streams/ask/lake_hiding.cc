@@ -38,9 +38,8 @@ class FieldSearch {
 
   Result<bool> run(Test test) const {
     for (const lake::DataFile& file : archive_.files()) {
-      const auto pieces = archive_.pieces(file);
-      if (!pieces) return pieces.error();
-      for (const lake::Piece& piece : *pieces)
+      const auto pieces = TAKE(archive_.pieces(file));
+      for (const lake::Piece& piece : pieces)
         if (auto found = is_in(piece, test); !found || *found) return found;
     }
     return false;
@@ -48,11 +47,10 @@ class FieldSearch {
 
   Result<bool> is_in(const lake::Piece& piece, Test test) const {
     if (std::ranges::none_of(of_field_, [&](std::size_t column) { return piece.has_cells(column); })) return false;
-    const auto rows = archive_.read(piece, needed_);
-    if (!rows) return rows.error();
-    const auto counts = [&](std::size_t row) { return (this->*test)(*rows, row); };
+    const auto rows = TAKE(archive_.read(piece, needed_));
+    const auto counts = [&](std::size_t row) { return (this->*test)(rows, row); };
     return std::ranges::any_of(of_field_, [&](std::size_t column) {
-      return rows->uses(column) && std::ranges::any_of(rows->columns[column].rows, counts);
+      return rows.uses(column) && std::ranges::any_of(rows.columns[column].rows, counts);
     });
   }
 
@@ -88,11 +86,9 @@ Result<bool> has_hiding_field(const lake::Columns& columns, const Scope& scope, 
   for (const std::string& name : scope.columns) {
     if (columns_of_field(columns, name).empty()) continue;
     // With a time of its own, a row of any period may meet the WHERE.
-    const auto history = open({.sites = scope.sites, .read = name == "device" ? scope.read : asked});
-    TRY(history);
-    if (!history->archive().has_table()) return true;  // The lake has just gone, and the next read says so.
-    if (auto found = FieldSearch(history->archive(), scope.sites, name).in_named_sites(); !found || *found)
-      return found;
+    const auto history = TAKE(open({.sites = scope.sites, .read = name == "device" ? scope.read : asked}));
+    if (!history.archive().has_table()) return true;  // The lake has just gone, and the next read says so.
+    if (auto found = FieldSearch(history.archive(), scope.sites, name).in_named_sites(); !found || *found) return found;
   }
   return false;
 }

@@ -205,9 +205,8 @@ Result<bool> take_plain_piece(const ops::Archive& archive, const lake::Piece& pi
   PlainGroup group(archive.columns(), *piece.group, fields, portion);
   if (!group.prove()) return false;
   if (auto is_whole = ops::gives_every_row(archive, piece); !is_whole || !*is_whole) return is_whole;
-  const auto rows = archive.read(piece, group.needed_columns());
-  TRY(rows);
-  return group.take(*rows);
+  const auto rows = TAKE(archive.read(piece, group.needed_columns()));
+  return group.take(rows);
 }
 
 }  // namespace edgelog::streams

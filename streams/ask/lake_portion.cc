@@ -284,10 +284,9 @@ class PieceReader {
 };
 
 Status take_rows(const ops::Archive& archive, const lake::Piece& piece, const LakeFields& fields, Portion& portion) {
-  const auto rows = archive.read(piece, fields.all);
-  if (!rows) return rows.error();
-  if (rows->count == 0) return Ok{};
-  PieceReader reader(archive.columns(), fields, *rows, portion);
+  const auto rows = TAKE(archive.read(piece, fields.all));
+  if (rows.count == 0) return Ok{};
+  PieceReader reader(archive.columns(), fields, rows, portion);
   lake::RecordMaker records(archive.columns());
   Result<lake::Rows> whole = lake::Rows{};
   for (const PieceReader::Stretch& stretch : reader.stretches()) {
@@ -297,7 +296,7 @@ Status take_rows(const ops::Archive& archive, const lake::Piece& piece, const La
     }
     if (whole->count == 0) whole = archive.read(piece, records.needed());
     if (!whole) return whole.error();
-    ASSERT(whole->count == rows->count);  // An archive is one version of its table.
+    ASSERT(whole->count == rows.count);  // An archive is one version of its table.
     reader.take_record(stretch, records.make(*whole, stretch.from));
   }
   reader.finish();
@@ -308,9 +307,8 @@ Status take_rows(const ops::Archive& archive, const lake::Piece& piece, const La
 
 Status take_piece(const ops::Archive& archive, const lake::Piece& piece, const LakeFields& fields, Portion& portion) {
   if (!may_have_keys_of(portion.scope(), piece)) return Ok{};
-  const auto was_plain = take_plain_piece(archive, piece, fields, portion);
-  TRY(was_plain);
-  return *was_plain ? Status(Ok{}) : take_rows(archive, piece, fields, portion);
+  const auto was_plain = TAKE(take_plain_piece(archive, piece, fields, portion));
+  return was_plain ? Status(Ok{}) : take_rows(archive, piece, fields, portion);
 }
 
 }  // namespace edgelog::streams

@@ -88,9 +88,8 @@ MeterRows::Reader::Reader(const MeterRows& rows) {
 Result<bool> MeterRows::Reader::advance(Head& head) {
   while (head.rest.empty()) {
     if (head.chunk == head.slice->chunks()) return false;
-    const auto chunk = head.slice->chunk(head.chunk++, head.buffer);
-    if (!chunk) return chunk.error();
-    head.rest = *chunk;
+    const auto chunk = TAKE(head.slice->chunk(head.chunk++, head.buffer));
+    head.rest = chunk;
   }
   head.row = unpack_meter_row(head.rest);
   return true;
@@ -99,9 +98,8 @@ Result<bool> MeterRows::Reader::advance(Head& head) {
 Result<const StoredRow*> MeterRows::Reader::next() {
   const auto follows = [](const Head* a, const Head* b) { return a->row.order() > b->row.order(); };
   for (Head* head : due_) {
-    const auto has_row = advance(*head);
-    if (!has_row) return has_row.error();
-    if (!*has_row) continue;
+    const auto has_row = TAKE(advance(*head));
+    if (!has_row) continue;
     if (heads_.size() == 1) return &head->row;
     heap_.push_back(head);
     std::ranges::push_heap(heap_, follows);

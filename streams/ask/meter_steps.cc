@@ -31,11 +31,10 @@ class IntervalSteps {
 
   Status find_covered_span(const MeterRows& rows, std::size_t counter) {
     for (MeterRows::Reader reader(rows);;) {
-      const auto row = reader.next();
-      if (!row) return row.error();
-      if (*row == nullptr) return Ok{};
-      if (!counter_reading(**row, counter)) continue;
-      const Millis time = meter::read_at((*row)->time());
+      const auto row = TAKE(reader.next());
+      if (row == nullptr) return Ok{};
+      if (!counter_reading(*row, counter)) continue;
+      const Millis time = meter::read_at(row->time());
       covered_ = {covered_ ? covered_->from_ms : time, time};
     }
   }
@@ -54,11 +53,10 @@ class IntervalSteps {
  private:
   Status look_beyond(Millis time) {
     while (near_.empty() || near_.back().time_ms <= time) {
-      const auto row = ahead_.next();
-      if (!row) return row.error();
-      if (*row == nullptr) break;
-      const Millis next = event_time_of(source_, **row);
-      if (!counter_reading(**row, field_) || (!near_.empty() && near_.back().time_ms == next)) continue;
+      const auto row = TAKE(ahead_.next());
+      if (row == nullptr) break;
+      const Millis next = event_time_of(source_, *row);
+      if (!counter_reading(*row, field_) || (!near_.empty() && near_.back().time_ms == next)) continue;
       if (near_.size() == 3) near_.erase(near_.begin());
       near_.push_back({next});
     }
@@ -89,14 +87,13 @@ class MeterCount {
         TRY(counters_[i].intervals.emplace(source_, rows, *field).find_covered_span(rows, source_.counters[i]));
     Millis window_end = no_time;
     for (MeterRows::Reader reader(rows);;) {
-      const auto row = reader.next();
-      if (!row) return row.error();
-      if (*row == nullptr) return end_window();
-      if ((*row)->time() >= window_end) {
+      const auto row = TAKE(reader.next());
+      if (row == nullptr) return end_window();
+      if (row->time() >= window_end) {
         TRY(end_window());
-        window_end = query_.windows.next((*row)->time());
+        window_end = query_.windows.next(row->time());
       }
-      TRY(add(**row));
+      TRY(add(*row));
       if (waiting_.size() >= release_at_) TRY(release());
     }
   }
@@ -156,9 +153,8 @@ class MeterCount {
       if (value && !counter.running) begin_window(i);
       Slot& own = slots_.emplace_back(Slot{counter.readings += value ? 1U : 0U});
       if (counter.intervals) {
-        const auto step = counter.intervals->step_of(row);
-        if (!step) return step.error();
-        own.of_interval = *step;
+        const auto step = TAKE(counter.intervals->step_of(row));
+        own.of_interval = step;
       }
       if (!value) continue;
       if (counter.history.size() >= batch_rows) keep_history(counter.history);

@@ -64,9 +64,8 @@ Status Period::plan(ops::Cluster& cluster, std::size_t source) {
   const std::string& topic = outline_.sources[source].topic;
   Input& input = inputs_[source];
   TRY(turn_to(cluster, topic));
-  auto whole = ops::ranges_since(cluster, topic, ops::at_start);
-  if (!whole) return whole.error();
-  input.whole = std::move(*whole);
+  auto whole = TAKE(ops::ranges_since(cluster, topic, ops::at_start));
+  input.whole = std::move(whole);
   if (joins()) {
     const auto settings = ops::topic_settings(cluster, topic);  // A login may lack the right.
     input.holds_rows = settings && ops::is_compacted(*settings);
@@ -121,12 +120,10 @@ std::optional<Scope> Period::earlier_scope(std::size_t source) const {
 
 Status Period::read_scope(ops::Cluster& cluster, std::size_t source, const Scope& scope,
                           const std::function<bool()>& suffices) {
-  const auto history = open_history(cluster, source, scope);
-  TRY(history);
-  auto ranges = history->log_ranges(cluster);
-  TRY(ranges);
-  Pass pass{source, scope, suffices, *history, std::move(*ranges)};
-  const auto is_void = has_hiding_field(history->archive().columns(), scope, asked_times(question_),
+  const auto history = TAKE(open_history(cluster, source, scope));
+  auto ranges = TAKE(history.log_ranges(cluster));
+  Pass pass{source, scope, suffices, history, std::move(ranges)};
+  const auto is_void = has_hiding_field(history.archive().columns(), scope, asked_times(question_),
                                         [&](const Scope& wider) { return open_history(cluster, source, wider); });
   inputs_[source].is_void |= is_void && *is_void;
   TRY(learn_from_history(pass));

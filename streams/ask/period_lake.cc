@@ -54,9 +54,8 @@ Status Period::read_lake(Pass& pass) {
   ProgressLine progress;
   for (std::size_t file = 0; file < archive.files().size() && !pass.has_enough; ++file) {
     progress.show("Read", static_cast<std::int64_t>(file), std::ssize(archive.files()), "files of the lake");
-    const auto pieces = archive.pieces(archive.files()[file]);
-    if (!pieces) return pieces.error();
-    for (auto piece = pieces->begin(); piece != pieces->end() && !pass.has_enough; ++piece) {
+    const auto pieces = TAKE(archive.pieces(archive.files()[file]));
+    for (auto piece = pieces.begin(); piece != pieces.end() && !pass.has_enough; ++piece) {
       TRY(portions.leave_room(pieces_at_once_max));
       TRY(portions.add([&read, next = *piece] { return read(next); }));
     }

@@ -56,9 +56,8 @@ Status prepare_answer(Answer& answer, Period& period, ops::Cluster& cluster) {
     if (loses_words(prepared)) return prepare_with_words(answer, period);
     const std::string name = prepared ? "" : missing_field(prepared.error().what);
     if (name.empty()) return prepared;
-    const auto found = period.find_field(cluster, name);
-    if (!found) return found.error();
-    if (!*found) return prepared;
+    const auto found = TAKE(period.find_field(cluster, name));
+    if (!found) return prepared;
   }
 }
 

@@ -42,12 +42,11 @@ Printer::Printer(AnswerFormat format, std::vector<std::string> columns, std::set
 }
 
 Status Printer::read_cells(const Output& result) {
-  const auto members = decoder_.members(result.value);
-  if (!members) return members.error();
+  const auto members = TAKE(decoder_.members(result.value));
   cells_.clear();
   for (const std::string& column : columns_) {
-    const auto member = std::ranges::find(**members, column, &json::Field::name);
-    if (member != (*members)->end())
+    const auto member = std::ranges::find(*members, column, &json::Field::name);
+    if (member != members->end())
       cells_.push_back(member->value);
     else if (result.key.empty())
       cells_.push_back({json::Kind::null, "null", "null"});

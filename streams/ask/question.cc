@@ -88,11 +88,10 @@ Result<Question> read_question(int argc, const char* const* argv) {
        {"sql", "brokers", "kafka-config", "from-ms", "to-ms", "period", "window", "zone", "memory", "scratch", "table",
         "format", "save", "time", "timeout-ms", "events", "missing"})
     specs.push_back({name, "--" + name, false, name == "table" || name == "events"});
-  const auto flags = config::parse_flags(specs, argc, argv);
-  if (!flags) return flags.error();
+  const auto flags = TAKE(config::parse_flags(specs, argc, argv));
   Question question;
   question.asked_at = io::wall_now().value();
-  for (const auto& [name, value] : flags->each) TRY(take_flag(name, value, question));
+  for (const auto& [name, value] : flags.each) TRY(take_flag(name, value, question));
   if (question.sql.empty() || question.brokers.empty())
     return Error{Code::invalid, "`edgelog-streams ask` works for `edgelog query`; see edgelog query --help"};
   if (!question.save.empty()) TRY(check_save(question.save));

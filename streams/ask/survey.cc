@@ -131,9 +131,8 @@ Survey::Seen* Survey::find(std::string_view name, std::size_t position) {
 Status Survey::read_members(std::string_view value) {
   members_.clear();
   if (read_flat_object(value, members_)) return Ok{};
-  const auto members = decoder_.members(value);
-  if (!members) return members.error();
-  members_ = **members;
+  const auto members = TAKE(decoder_.members(value));
+  members_ = *members;
   return Ok{};
 }
 

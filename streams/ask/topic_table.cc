@@ -46,17 +46,16 @@ void TopicTable::apply(const ops::EventView& record) {
 
 Status TopicTable::read(ops::Cluster& cluster, const Query& outline) {
   TRY(turn_to(cluster, topic_));
-  auto ranges = ops::ranges_since(cluster, topic_, ops::at_start);
-  TRY(ranges);
+  auto ranges = TAKE(ops::ranges_since(cluster, topic_, ops::at_start));
   std::int64_t total = 0, done = 0;
-  for (const ops::Range& range : *ranges) total += range.size();
+  for (const ops::Range& range : ranges) total += range.size();
   const ops::Reader::Visit take = [&](const ops::EventView& record) {
     apply(record);
     return bytes_ <= outline.memory;
   };
   ops::Reader reader(cluster);
   ProgressLine progress;
-  for (ops::Range& range : *ranges)
+  for (ops::Range& range : ranges)
     while (range.size() > 0) {
       progress.show("Read", done, total, "records of the lookup table");
       const std::int64_t from = range.from;

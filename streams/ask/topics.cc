@@ -7,11 +7,9 @@
 namespace edgelog::streams {
 
 Result<ops::ClusterOptions> cluster_options_of(const Question& question) {
-  const auto addresses = ops::parse_addresses("brokers", question.brokers);
-  if (!addresses) return addresses.error();
-  const auto security = io::read_kafka_security(question.properties);
-  if (!security) return security.error();
-  ops::ClusterOptions options{*addresses, milliseconds(question.timeout_ms), *security, true};
+  const auto addresses = TAKE(ops::parse_addresses("brokers", question.brokers));
+  const auto security = TAKE(io::read_kafka_security(question.properties));
+  ops::ClusterOptions options{addresses, milliseconds(question.timeout_ms), security, true};
   options.warn = [](const std::string& line) { fmt::print(stderr, "edgelog: {}\n", line); };
   options.bulk_client_id = "edgelog-query";
   for (const auto& [name, value] : question.properties)

@@ -24,14 +24,13 @@ using TakeClaim = std::function<void(std::string_view key, std::optional<std::st
 Status read_whole_topic(ops::Cluster& cluster, std::string_view name, const TakeClaim& take) {
   const std::string topic(name);
   if (const Status found = turn_to(cluster, topic); !found) return found.error().code == Code::not_found ? Ok{} : found;
-  auto ranges = ops::ranges_since(cluster, topic, ops::at_start);
-  if (!ranges) return ranges.error();
+  auto ranges = TAKE(ops::ranges_since(cluster, topic, ops::at_start));
   const ops::Reader::Visit visit = [&](const ops::EventView& view) {
     if (view.record.key) take(view.key(), view.record.value ? std::optional(view.value()) : std::nullopt);
     return true;
   };
   ops::Reader reader(cluster);
-  for (ops::Range& range : *ranges)
+  for (ops::Range& range : ranges)
     while (range.size() > 0) TRY(reader.read_retrying(topic, range, visit));
   return Ok{};
 }

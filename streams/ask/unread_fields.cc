@@ -43,9 +43,8 @@ Status Period::survey_silent_topic(ops::Cluster& cluster, std::size_t source) {
     return true;
   };
   TRY(visit_ranges(cluster, source, newest_ranges(source), learn));
-  const auto is_overruled = find_overruled_site(cluster, source);
-  TRY(is_overruled);
-  input.has_overruled_site = *is_overruled;
+  const auto is_overruled = TAKE(find_overruled_site(cluster, source));
+  input.has_overruled_site = is_overruled;
   return Ok{};
 }
 
@@ -58,13 +57,11 @@ Result<bool> Period::find_overruled_site(ops::Cluster& cluster, std::size_t sour
     return true;
   const auto is_site = [](const std::string& field) { return text::lower_case(field) == "site"; };
   if (input.survey.passed_over_sites().empty() && std::ranges::none_of(input.lake_fields, is_site)) return false;
-  const auto history = open_history(cluster, source, input.scope);
-  TRY(history);
-  auto found = has_overruled_site(history->archive(), sites);
+  const auto history = TAKE(open_history(cluster, source, input.scope));
+  auto found = has_overruled_site(history.archive(), sites);
   if (!found || *found) return found;
-  const auto ranges = history->log_ranges(cluster);
-  TRY(ranges);
-  TRY(visit_ranges(cluster, source, *ranges, [&](const ops::EventView& view) {
+  const auto ranges = TAKE(history.log_ranges(cluster));
+  TRY(visit_ranges(cluster, source, ranges, [&](const ops::EventView& view) {
     const json::Field* const field = input.survey.member_of(view.value(), "site");
     *found = field != nullptr && sites.has(field->value.text) && !sites.has(view.key()) &&
              !may_name_own_site(asked_event(outline_, source, view));

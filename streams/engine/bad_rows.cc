@@ -126,18 +126,14 @@ Result<bool> BadRows::has_good_partner(const Suspect& suspect, const Suspect& ot
 // A bad value in a join fails only once its partner is there too. That partner may be the setpoint of many devices, so
 // it stays if it works with other rows and the earlier row does not.
 Result<std::size_t> BadRows::choose_culprit(std::size_t rows) {
-  const auto later = first_failing(rows, SIZE_MAX);
-  if (!later) return later.error();
-  const auto earlier = first_failing(later->number, later->number);
-  if (!earlier) return earlier.error();
-  if (skipped_.contains(earlier->number) || (earlier->source == later->source && earlier->key == later->key))
-    return later->number;
-  const auto later_works = has_good_partner(*later, *earlier, rows);
-  if (!later_works) return later_works.error();
-  const auto earlier_works = has_good_partner(*earlier, *later, rows);
-  if (!earlier_works) return earlier_works.error();
-  if (*later_works == *earlier_works) return later->number;
-  const Suspect &good = *later_works ? *later : *earlier, &bad = *later_works ? *earlier : *later;
+  const auto later = TAKE(first_failing(rows, SIZE_MAX));
+  const auto earlier = TAKE(first_failing(later.number, later.number));
+  if (skipped_.contains(earlier.number) || (earlier.source == later.source && earlier.key == later.key))
+    return later.number;
+  const auto later_works = TAKE(has_good_partner(later, earlier, rows));
+  const auto earlier_works = TAKE(has_good_partner(earlier, later, rows));
+  if (later_works == earlier_works) return later.number;
+  const Suspect &good = later_works ? later : earlier, &bad = later_works ? earlier : later;
 
   // One pass beside the good row finds all others that fail with it, however many they are.
   constexpr std::size_t searches_before_pass = 3;
@@ -175,12 +171,11 @@ Result<std::size_t> BadRows::choose_culprit(std::size_t rows) {
 Status BadRows::find_first_of_several(const Error& failure) {
   constexpr std::size_t blames_max = 3;
   TRY(good_rows([](std::size_t, const Row&) -> Status { return Ok{}; }));
-  const auto culprit = choose_culprit(number_);
-  if (!culprit) return culprit.error();
-  if (skipped_.contains(*culprit)) return failure;  // it fails at random
+  const auto culprit = TAKE(choose_culprit(number_));
+  if (skipped_.contains(culprit)) return failure;  // it fails at random
   const std::string* lost_key = nullptr;
   return good_rows([&](std::size_t source, const Row& row) -> Status {
-    if (number_ != *culprit && (lost_key == nullptr || row.key != *lost_key)) return Ok{};
+    if (number_ != culprit && (lost_key == nullptr || row.key != *lost_key)) return Ok{};
     if (const auto blamed = blames_.try_emplace(std::string(row.key)).first;
         ++blamed->second >= blames_max && !row.key.empty())
       lost_key = &blamed->first;

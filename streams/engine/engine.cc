@@ -292,9 +292,8 @@ Status Engine::skip_deleted_windows(Millis first_unfinished) {
   if (!query_.empty || open_ == no_time || open_ >= first_unfinished || std::exchange(past_deleted_, true)) return Ok{};
   const Millis until = std::min(first_unfinished, store_.next_with_rows(open_));
   if (until == open_) return Ok{};
-  const auto complete_from = complete_from_();
-  if (!complete_from) return complete_from.error();
-  return open_from(std::min(until, windows_.first_from(*complete_from)));
+  const auto complete_from = TAKE(complete_from_());
+  return open_from(std::min(until, windows_.first_from(complete_from)));
 }
 
 Result<bool> Engine::correct_next() {

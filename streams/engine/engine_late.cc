@@ -25,10 +25,9 @@ Status Engine::take_late_row(Arrival& arrival, Range reached) {
     arrival.input.saved.late_from = event.offset;
   }
   if (evaluator_.has_tables()) TRY(note_baselines(reached));
-  const auto first = mark_dirty(reached, evaluator_.site_changed_by(event), event.is_past);
-  if (!first) return first.error();
-  if (*first <= reached.from) return Ok{};
-  doubt_windows({reached.from, std::min(*first, reached.to)}, event);
+  const auto first = TAKE(mark_dirty(reached, evaluator_.site_changed_by(event), event.is_past));
+  if (first <= reached.from) return Ok{};
+  doubt_windows({reached.from, std::min(first, reached.to)}, event);
   arrival.fault =
       "too late: the log may have deleted records of its window, or the query read other topics then; keep the topic "
       "in a lake, or raise its retention.ms, or its min.compaction.lag.ms if it is compacted";
@@ -76,10 +75,9 @@ Result<Millis> Engine::mark_dirty(Range windows, std::string_view site, bool is_
     late_causes_.add(is_past, site, {windows.from, std::min(windows.to, open_)});
   }
   if (windows.from < kept_from_ && !is_past) {
-    const auto complete_from = complete_from_();
-    if (!complete_from) return complete_from.error();
-    if (site.empty() || windows.from < *complete_from - outage_max)
-      windows.from = std::clamp(windows_.first_from(*complete_from), windows.from, kept_from_);
+    const auto complete_from = TAKE(complete_from_());
+    if (site.empty() || windows.from < complete_from - outage_max)
+      windows.from = std::clamp(windows_.first_from(complete_from), windows.from, kept_from_);
   }
   dirty_.add({windows.from, std::min(windows.to, open_)});
   return windows.from;

@@ -160,11 +160,10 @@ bool Evaluator::may_start_window(WindowStore& store, Millis window) const {
 Status Evaluator::note_baseline(WindowStore& earlier, WindowStore& store, Millis window) {
   const std::size_t dead_letters = outbox_.dead_letters.size();
   const Rejections rejections = rejections_;
-  auto results = results_of(earlier, window, end_of_time, former_replacements_);
-  if (!results) return results.error();
+  auto results = TAKE(results_of(earlier, window, end_of_time, former_replacements_));
   outbox_.dead_letters.resize(dead_letters);
   rejections_ = rejections;
-  TRY(store.baseline().revise(window, std::move(*results), {}));
+  TRY(store.baseline().revise(window, std::move(results), {}));
   store.windows_with_baseline().insert(window);
   return Ok{};
 }
@@ -216,20 +215,17 @@ Result<std::vector<Output>> Evaluator::results_of(WindowStore& store, Millis win
 }
 
 Status Evaluator::write_window(WindowStore& store, Millis window, Millis known_until, const KeyFilter& only) {
-  auto results = results_of(store, window, known_until, replacements_);
-  if (!results) return results.error();
+  auto results = TAKE(results_of(store, window, known_until, replacements_));
   KeyFilter wanted = only;
   std::set<std::string, std::less<>> dependent;
   if (store.windows_with_baseline().erase(window) > 0) {
-    const auto differing = store.baseline().revise(window, *results, only);
-    if (!differing) return differing.error();
-    for (const Output& result : *differing) dependent.insert(result.key);
+    const auto differing = TAKE(store.baseline().revise(window, results, only));
+    for (const Output& result : differing) dependent.insert(result.key);
     wanted = [&](std::string_view key) { return dependent.contains(key); };
   }
-  auto changes = store.written().revise(window, std::move(*results), wanted);
-  if (!changes) return changes.error();
+  auto changes = TAKE(store.written().revise(window, std::move(results), wanted));
   const std::size_t first = outbox_.results.size();
-  std::move(changes->begin(), changes->end(), std::back_inserter(outbox_.results));
+  std::move(changes.begin(), changes.end(), std::back_inserter(outbox_.results));
   return remember_from(first);
 }
 

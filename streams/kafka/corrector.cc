@@ -82,9 +82,8 @@ Status Corrector::begin() {
   is_continued_ = engine_.dirty().overlaps({no_time, engine_.kept_from()});
   LOG(info, "{}: reading {} again for {} windows from {} on", task_.name(), tables_ ? "the lake" : "the log",
       correction_->pending().count(query_.windows), show_time(first));
-  auto reader = open_reader(task_.environment.kafka, query_);
-  if (!reader) return reader.error();
-  reader_ = std::move(*reader);
+  auto reader = TAKE(open_reader(task_.environment.kafka, query_));
+  reader_ = std::move(reader);
   return start_results({first, end});
 }
 
@@ -95,18 +94,15 @@ Status Corrector::start_results(Range windows) {
   if (windows.from < unwritten_.to) unwritten_.from = std::max(unwritten_.from, windows.to);
   if (has_none) return start_input();
   unseen_ = {windows.to, engine_.kept_from()};
-  const auto places = reader_->partitions(query_.to);
-  if (!places) return places.error();
-  auto scan = Scan::since(*reader_, *places, windows.from);
-  if (!scan) return scan.error();
-  scan_ = std::move(*scan);
+  const auto places = TAKE(reader_->partitions(query_.to));
+  auto scan = TAKE(Scan::since(*reader_, places, windows.from));
+  scan_ = std::move(scan);
   phase_ = Phase::results;
   return Ok{};
 }
 
 Status Corrector::start_input() {
-  const auto starts = offsets_from(*reader_, task_.inputs, no_time);
-  TRY(starts);
+  const auto starts = TAKE(offsets_from(*reader_, task_.inputs, no_time));
   bool by_site = evaluator_.locality() != Locality::fleet, knows_late = true;
   Millis ahead = 0;
   by_source_.assign(query_.sources.size(), {});
@@ -117,7 +113,7 @@ Status Corrector::start_input() {
     of_topic.resize(static_cast<std::size_t>(place.partition));
     of_topic.push_back(&(inputs_[place] = {i, checkpoint.origin, checkpoint.edited, late_from_[i]}));
     knows_late = knows_late && late_from_[i] >= 0;
-    by_site = by_site && late_from_[i] >= (tables_ && tables_->has(place.topic) ? 0 : starts->at(place));
+    by_site = by_site && late_from_[i] >= (tables_ && tables_->has(place.topic) ? 0 : starts.at(place));
     until_[place] = checkpoint.offset;  // Later records make their windows dirty again.
     ahead = std::max(ahead, checkpoint.ahead);
   }
@@ -134,9 +130,8 @@ Status Corrector::start_input() {
 }
 
 Status Corrector::start_log() {
-  auto scan = Scan::between(*reader_, from_, until_);
-  TRY(scan);
-  scan_ = std::move(*scan);
+  auto scan = TAKE(Scan::between(*reader_, from_, until_));
+  scan_ = std::move(scan);
   phase_ = Phase::log;
   return Ok{};
 }
@@ -190,9 +185,8 @@ Status Corrector::step_lake() {
 Status Corrector::step() {
   if (phase_ == Phase::lake) return step_lake();
   if (phase_ == Phase::windows) {
-    const auto more = correction_->correct_next();
-    if (!more) return more.error();
-    if (!*more) end();
+    const auto more = TAKE(correction_->correct_next());
+    if (!more) end();
   } else if (!scan_->done()) {
     const Status status = scan_->step([&](const Record& record) { return take(record); }, milliseconds(2));
     if (!status) return retry_with_half(status.error());

@@ -21,30 +21,27 @@ Millis Corrector::choose_first() {
 Result<Millis> Corrector::choose_sources(Millis first) {
   tables_.reset();
   is_whole_ = false;
-  const auto log_from = retention_.complete_from(engine_, Duration{});
-  TRY(log_from);
-  if (first >= *log_from && !engine_.redo().has(first)) return end_of_time;
+  const auto log_from = TAKE(retention_.complete_from(engine_, Duration{}));
+  if (first >= log_from && !engine_.redo().has(first)) return end_of_time;
   if (const Millis before = retention_.untouched_before(engine_, nullptr); first < before) {
     is_whole_ = true;
     return before;
   }
-  auto tables = lake_.open(retention_.shortened_topics(), first, Lake::Prefer::lake);
-  TRY(tables);
-  if (!*tables) return end_of_time;
-  const Millis lake_from = query_.windows.first_from(retention_.complete_from(engine_, **tables));
-  const Millis whole_until = first >= lake_from ? end_of_time : retention_.untouched_before(engine_, tables->get());
+  auto tables = TAKE(lake_.open(retention_.shortened_topics(), first, Lake::Prefer::lake));
+  if (!tables) return end_of_time;
+  const Millis lake_from = query_.windows.first_from(retention_.complete_from(engine_, *tables));
+  const Millis whole_until = first >= lake_from ? end_of_time : retention_.untouched_before(engine_, tables.get());
   if (first >= whole_until) return lake_from;
-  tables_ = std::move(*tables);
+  tables_ = std::move(tables);
   is_whole_ = true;
   return std::min(whole_until, tables_->end_of_pass(first));
 }
 
 // The lake may be ahead of the task, so with it the log is read to its end.
 Status Corrector::choose_offsets(bool by_site, Millis ahead) {
-  const auto complete_from = retention_.complete_from(engine_, Duration{});
-  TRY(complete_from);
+  const auto complete_from = TAKE(retention_.complete_from(engine_, Duration{}));
   const Millis first = *correction_->pending().first_from(no_time);
-  reads_all_ = by_site && !is_whole_ && first < *complete_from;
+  reads_all_ = by_site && !is_whole_ && first < complete_from;
   const auto from = reads_all_ ? offsets_from(*reader_, task_.inputs, no_time)
                                : offsets_needed(*reader_, query_, task_.inputs, first, ahead);
   const auto ends = tables_ ? offsets_from(*reader_, task_.inputs, end_of_time) : until_;
@@ -66,18 +63,17 @@ Status Corrector::choose_offsets(bool by_site, Millis ahead) {
 }
 
 Status Corrector::give_up_deleted(bool by_site) {
-  auto expiry = retention_.expiry(engine_);
-  TRY(expiry);
-  report_expired_results(expiry->results_from);
+  auto expiry = TAKE(retention_.expiry(engine_));
+  report_expired_results(expiry.results_from);
   if (const Range undo = engine_.undo(); may_lack_withdrawn())
-    correction_->correct_all_keys({undo.from, std::min(undo.to, query_.windows.first_from(expiry->complete_from))});
-  if (is_whole_) *expiry = {expiry->fixed_until, expiry->fixed_until};
-  const Millis from = query_.windows.first_from(reads_all_ ? expiry->fixed_until : expiry->complete_from);
+    correction_->correct_all_keys({undo.from, std::min(undo.to, query_.windows.first_from(expiry.complete_from))});
+  if (is_whole_) expiry = {expiry.fixed_until, expiry.fixed_until};
+  const Millis from = query_.windows.first_from(reads_all_ ? expiry.fixed_until : expiry.complete_from);
   report_lost(correction_->give_up({no_time, from}), lost_to_retention);
   const Ranges holes = tables_ ? tables_->windows_with_holes() : Ranges();
   for (const Range hole : holes.all())
     report_lost(correction_->give_up(hole), "the lake lacks a part of their records, so they are not computed");
-  correction_->allow_for(std::move(*expiry), by_site);
+  correction_->allow_for(std::move(expiry), by_site);
   return Ok{};
 }
 

@@ -145,9 +145,8 @@ Status Edits::check_predecessor(const std::string& name, const Writer& writer) c
   const auto links = task_.environment.links();
   if (starts_after(writer) || (links->has_file_of(name) && !links->are_copies(name, query_.name))) return Ok{};
   if (has_moved_ && !query_.windows) return Ok{};  // It continues at its offsets, and repeats nothing.
-  const auto checkpoints = GroupReader(task_.environment.kafka).read(offsets_group(name));
-  if (!checkpoints) return checkpoints.error();
-  if (!checkpoints->empty() && !reads_any(query_, *checkpoints)) return Ok{};
+  const auto checkpoints = TAKE(GroupReader(task_.environment.kafka).read(offsets_group(name)));
+  if (!checkpoints.empty() && !reads_any(query_, checkpoints)) return Ok{};
   const Millis next = query_.windows ? query_.windows.end_of(query_.windows.pane_of(writer.newest)) : writer.newest + 1;
   return Error{Code::invalid,
                fmt::format("{0}: topic {1} has results of the query {2}, and under a new name they would all count "
@@ -163,14 +162,13 @@ Status Edits::follow_predecessor(std::vector<Checkpoint>& checkpoints, const Pos
   const auto links = task_.environment.links();
   for (const auto& [name, writer] : writers_) {
     if (name == query_.name || !starts_after(writer) || links->has_file_of(name)) continue;
-    const auto earlier = GroupReader(task_.environment.kafka).read(offsets_group(name));
-    if (!earlier) return earlier.error();
-    if (!earlier->empty() && !reads_any(query_, *earlier)) continue;
+    const auto earlier = TAKE(GroupReader(task_.environment.kafka).read(offsets_group(name)));
+    if (!earlier.empty() && !reads_any(query_, earlier)) continue;
     for (std::size_t i = 0; i < checkpoints.size(); ++i) {
       Checkpoint& own = checkpoints[i];
       own.frozen = query_.start;
-      const auto found = std::ranges::find(*earlier, task_.inputs[i], &GroupCheckpoints::value_type::first);
-      if (found != earlier->end()) own.closed_at = std::max(own.closed_at, found->second.offset);
+      const auto found = std::ranges::find(earlier, task_.inputs[i], &GroupCheckpoints::value_type::first);
+      if (found != earlier.end()) own.closed_at = std::max(own.closed_at, found->second.offset);
     }
   }
   for (std::size_t i = 0; i < checkpoints.size(); ++i)
@@ -180,9 +178,8 @@ Status Edits::follow_predecessor(std::vector<Checkpoint>& checkpoints, const Pos
 }
 
 Result<bool> Edits::has_replaced_inputs() const {
-  const auto checkpoints = GroupReader(task_.environment.kafka).read(offsets_group(query_));
-  if (!checkpoints) return checkpoints.error();
-  return !checkpoints->empty() && !reads_any(query_, *checkpoints);
+  const auto checkpoints = TAKE(GroupReader(task_.environment.kafka).read(offsets_group(query_)));
+  return !checkpoints.empty() && !reads_any(query_, checkpoints);
 }
 
 // It only decides which topics count as lag, so a group that cannot be read now does not stop the task.

@@ -22,9 +22,8 @@ Result<GroupCheckpoints> checkpoints_in(rd_kafka_event_t* event) {
     const auto& item = list->elems[i];
     if (item.err) return Error{Code::io, rd_kafka_err2str(item.err)};
     if (item.offset < 0) continue;
-    auto checkpoint = read_lowered(item.offset, {static_cast<const char*>(item.metadata), item.metadata_size});
-    if (!checkpoint) return checkpoint.error();
-    checkpoints.emplace_back(Place{item.topic, item.partition}, std::move(*checkpoint));
+    auto checkpoint = TAKE(read_lowered(item.offset, {static_cast<const char*>(item.metadata), item.metadata_size}));
+    checkpoints.emplace_back(Place{item.topic, item.partition}, std::move(checkpoint));
   }
   return checkpoints;
 }
@@ -60,9 +59,8 @@ Result<Checkpoint> read_lowered(std::int64_t offset, std::string_view metadata) 
 
 Status GroupReader::connect() {
   if (!client_) {
-    auto opened = KafkaReader::open_alone(settings_);
-    if (!opened) return opened.error();
-    client_ = std::move(*opened);
+    auto opened = TAKE(KafkaReader::open_alone(settings_));
+    client_ = std::move(opened);
   }
   std::vector<Record> none;
   client_->poll(100, 1, Duration{}, none);  // Reports of lost connections would pile up otherwise.

@@ -62,9 +62,8 @@ Millis LakeStart::running_window() const {
 
 // Windows that join several topics need them all.
 Status LakeStart::open_tables(const std::vector<std::string>& topics, Millis window) {
-  auto tables = lake_.open(topics, window, Lake::Prefer::log);
-  TRY(tables);
-  tables_ = std::move(*tables);
+  auto tables = TAKE(lake_.open(topics, window, Lake::Prefer::log));
+  tables_ = std::move(tables);
   if (tables_ && !std::ranges::all_of(topics, [&](const std::string& topic) { return tables_->has(topic); }))
     tables_.reset();
   return Ok{};
@@ -96,9 +95,8 @@ Status LakeStart::plan(Checkpoints& checkpoints, const Positions& first, bool ha
 Status LakeStart::begin_with_whole_window(Checkpoints& checkpoints, const std::vector<std::string>& topics) {
   first_open_ = running_window();
   for (const std::string& topic : topics) {
-    const auto since = lake_.log_complete_from(topic);
-    TRY(since);
-    first_open_ = std::min(first_open_, query_.windows.first_containing(*since));
+    const auto since = TAKE(lake_.log_complete_from(topic));
+    first_open_ = std::min(first_open_, query_.windows.first_containing(since));
   }
   for (Checkpoint& checkpoint : checkpoints) {
     checkpoint.origin = 0;

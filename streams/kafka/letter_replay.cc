@@ -52,9 +52,8 @@ bool LetterReplay::connect() {
 
 Status LetterReplay::skip_earlier_requests() {
   if (!connect()) return Ok{};
-  const auto newest = state_->list.newest(state_->reader);
-  TRY(newest);
-  mark_ = *newest;
+  const auto newest = TAKE(state_->list.newest(state_->reader));
+  mark_ = newest;
   return Ok{};
 }
 
@@ -143,9 +142,8 @@ Result<bool> LetterReplay::begin() {
     const auto input = static_cast<std::size_t>(std::ranges::find(inputs, place) - inputs.begin());
     return take(input, parts_.changes.booked(input, event));
   };
-  const auto missing = fetch_places(parts_.task, places_to_fetch(), take_record, parts_.stop);
-  TRY(missing);
-  for (const auto& [place, records] : *missing)
+  const auto missing = TAKE(fetch_places(parts_.task, places_to_fetch(), take_record, parts_.stop));
+  for (const auto& [place, records] : missing)
     for (const auto& [offset, timestamp] : records)
       state_->outcome.failures[{place.partition, offset, timestamp}] = ops::ReplayFailure::missing;
   note_stale({no_time, parts_.engine.partial()});

@@ -28,14 +28,13 @@ Status Lineage::resume(const std::vector<Checkpoint>& checkpoints) {
 
 // A broker cannot tell a restore from a move, nor a snapshot from a restart. The places are true in each case.
 Status Lineage::find_backlog(std::size_t input, std::int64_t epoch, std::int64_t offset) {
-  const auto fork = reader_.went_back_to(task_.inputs[input], epoch);
-  if (!fork) return fork.error();
-  if (*fork < 0) return Ok{};
+  const auto fork = TAKE(reader_.went_back_to(task_.inputs[input], epoch));
+  if (fork < 0) return Ok{};
   std::vector<refill::FormerPlace>& ends = inputs_[input].backlog_ends;
-  for (refill::FormerPlace& end : ends) end.offset = std::min(end.offset, *fork);
-  if (*fork <= offset) return Ok{};
+  for (refill::FormerPlace& end : ends) end.offset = std::min(end.offset, fork);
+  if (fork <= offset) return Ok{};
   if (ends.size() >= backlog_epochs_max) ends.pop_back();
-  ends.push_back({epoch, *fork});
+  ends.push_back({epoch, fork});
   return Ok{};
 }
 

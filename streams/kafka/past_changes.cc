@@ -114,9 +114,8 @@ Status PastChanges::take_places(Engine& engine, UndoneList::Change& change) {
     if (event.time_fault == nullptr && (event.import.empty() || admits_import(input, event))) take_time(event.time);
     return Ok{};
   };
-  const auto missing = fetch_places(task_, std::move(change.places), take, stop_);
-  TRY(missing);
-  for (const auto& [place, records] : *missing)
+  const auto missing = TAKE(fetch_places(task_, std::move(change.places), take, stop_));
+  for (const auto& [place, records] : missing)
     for (const auto& [offset, timestamp] : records) take_time(std::clamp<Millis>(timestamp, 0, end_of_time));
   return Ok{};
 }

@@ -101,9 +101,8 @@ Status Publisher::open_writer(rdkafka::KafkaProperties fixed) {
                                                            {"queue.buffering.max.messages", "30000"}});
   fixed.emplace_back("partitioner", "murmur2");  // as Java's; results without a key share a partition and stay in order
   fixed.emplace_back("sticky.partitioning.linger.ms", "0");
-  auto writer = rdkafka::KafkaWriter::open(settings, fixed);
-  if (!writer) return writer.error();
-  writer_ = std::move(*writer);
+  auto writer = TAKE(rdkafka::KafkaWriter::open(settings, fixed));
+  writer_ = std::move(writer);
   return Ok{};
 }
 
@@ -129,10 +128,8 @@ Status Publisher::ensure_topic(const std::string& topic, std::int32_t partitions
 Result<Millis> Publisher::input_retention() {
   Millis longest = 0;
   for (const std::string& topic : query_.topics()) {
-    const auto policy = retention_policy(reader_, topic, task_.environment.kafka);
-    if (!policy) return policy.error();
-    longest =
-        std::max({longest, policy->age_max.value_or(0), policy->deletes ? 0 : policy->compaction_lag.value_or(0)});
+    const auto policy = TAKE(retention_policy(reader_, topic, task_.environment.kafka));
+    longest = std::max({longest, policy.age_max.value_or(0), policy.deletes ? 0 : policy.compaction_lag.value_or(0)});
   }
   return longest;
 }
@@ -146,15 +143,14 @@ Status Publisher::ensure_result_topic() {
   const Millis for_readers = reach > day ? reach + kafka_default : 0;
   const Millis since_start = query_.windows && query_.start != no_time ? io::wall_now().value() - query_.start : 0;
   const Millis history = std::max({query_.keep, history_min + std::max<Millis>(since_start, 0), for_readers});
-  const auto of_input = input_retention();
-  if (!of_input) return of_input.error();
+  const auto of_input = TAKE(input_retention());
   // A query that reads these results can correct its windows only as far back as compaction has left them alone.
   if (uses_previous_)
     return ensure_topic(query_.to, task_.topic_partitions,
                         {{"cleanup.policy", "compact"},
-                         {"min.compaction.lag.ms", std::to_string(std::max(history, std::min(*of_input, century)))}});
+                         {"min.compaction.lag.ms", std::to_string(std::max(history, std::min(of_input, century)))}});
   const Millis retention =
-      query_.windows || query_.keep > 0 ? std::max(history, *of_input) : std::max(for_readers, *of_input);
+      query_.windows || query_.keep > 0 ? std::max(history, of_input) : std::max(for_readers, of_input);
   rdkafka::KafkaProperties settings;
   if (retention > kafka_default)
     settings = {{"retention.ms", std::to_string(retention == end_of_time ? -1 : retention)}};
@@ -278,21 +274,19 @@ Status Publisher::send(const Outbox& outbox) {
 Result<std::vector<Place>> Publisher::blocked_partitions() {
   auto places = reader_.partitions(query_.to);
   if (!places) return places;
-  const auto stable = offsets_from(reader_, *places, end_of_time);
-  if (!stable) return stable.error();
-  TRY(reader_.read_from({stable->begin(), stable->end()}));
+  const auto stable = TAKE(offsets_from(reader_, *places, end_of_time));
+  TRY(reader_.read_from({stable.begin(), stable.end()}));
   const auto ends = reader_.high_watermarks();
   TRY(reader_.read_from({}));
   if (!ends) return ends.error();
-  std::erase_if(*places, [&](const Place& place) { return stable->at(place) >= ends->at(place); });
+  std::erase_if(*places, [&](const Place& place) { return stable.at(place) >= ends->at(place); });
   return places;
 }
 
 // librdkafka adds a partition to a transaction only for a record.
 Status Publisher::add_blocked_partitions() {
-  const auto places = blocked_partitions();
-  if (!places) return places.error();
-  for (const Place& place : *places)
+  const auto places = TAKE(blocked_partitions());
+  for (const Place& place : places)
     TRY(writer_->send(place.topic, rdkafka::Outgoing{"edgelog.abort", "{}", place.partition}, {}));
   return writer_->flush();
 }

@@ -29,15 +29,13 @@ ResultMarks::ResultMarks(const Assignment& task, KafkaReader& reader) : task_(ta
 }
 
 Status ResultMarks::refresh() {
-  const auto places = reader_.partitions(task_.query.to);
-  if (!places) return places.error();
-  while (epochs_.size() < places->size() && std::max(places->size(), ids_.size()) <= marked_partitions_max) {
-    const auto epoch = reader_.leader_epoch({task_.query.to, static_cast<std::int32_t>(epochs_.size())});
-    if (!epoch) return epoch.error();
-    if (*epoch < 0) break;
-    epochs_.push_back(*epoch);
+  const auto places = TAKE(reader_.partitions(task_.query.to));
+  while (epochs_.size() < places.size() && std::max(places.size(), ids_.size()) <= marked_partitions_max) {
+    const auto epoch = TAKE(reader_.leader_epoch({task_.query.to, static_cast<std::int32_t>(epochs_.size())}));
+    if (epoch < 0) break;
+    epochs_.push_back(epoch);
   }
-  if (epochs_.size() < places->size()) epochs_.clear();
+  if (epochs_.size() < places.size()) epochs_.clear();
   wrote_.resize(epochs_.size());
   return Ok{};
 }
@@ -59,11 +57,10 @@ Status ResultMarks::resume(const rdkafka::GroupOffsets& stored, std::vector<Chec
     has_leapt = has_leapt || (i < epochs_.size() && epochs_[i] - known->wrote[i].epoch >= recovery_leap_min);
   }
   if (has_leapt) {
-    const auto remains = find_remains(stop);
-    if (!remains) return remains.error();
-    if (const auto lost = find_lost_results(*remains)) {
+    const auto remains = TAKE(find_remains(stop));
+    if (const auto lost = find_lost_results(remains)) {
       go_back(*lost, checkpoints, uses_previous, outbox);
-      for (std::size_t i = 0; i < wrote_.size(); ++i) wrote_[i] = (*remains)[i].last ? (*remains)[i].last->time : 0;
+      for (std::size_t i = 0; i < wrote_.size(); ++i) wrote_[i] = remains[i].last ? remains[i].last->time : 0;
     }
   }
   wrote_.resize(epochs_.size());
@@ -71,23 +68,19 @@ Status ResultMarks::resume(const rdkafka::GroupOffsets& stored, std::vector<Chec
 }
 
 Result<std::vector<Remains>> ResultMarks::find_remains(const std::atomic<bool>& stop) {
-  const auto policy = retention_policy(reader_, task_.query.to, task_.environment.kafka);
-  if (!policy) return policy.error();
+  const auto policy = TAKE(retention_policy(reader_, task_.query.to, task_.environment.kafka));
   std::vector<Remains> all;
   for (const Millis wrote : wrote_) {
     const Place place{task_.query.to, static_cast<std::int32_t>(all.size())};
     Remains& remains = all.emplace_back(Remains{wrote});
     if (all.size() > epochs_.size()) continue;
     // The task's own records are stable, but may lie behind another writer's open transaction.
-    const auto start = offsets_from(reader_, {place}, no_time);
-    if (!start) return start.error();
-    TRY(reader_.read_from({start->begin(), start->end()}));
-    const auto end = reader_.high_watermarks();
-    if (!end) return end.error();
-    auto last = last_mark(place, {start->at(place), end->at(place)}, stop);
-    if (!last) return last.error();
-    remains.last = std::move(*last);
-    if (start->at(place) > 0) remains.expired_until = io::wall_now().value() - policy->age_max.value_or(end_of_time);
+    const auto start = TAKE(offsets_from(reader_, {place}, no_time));
+    TRY(reader_.read_from({start.begin(), start.end()}));
+    const auto end = TAKE(reader_.high_watermarks());
+    auto last = TAKE(last_mark(place, {start.at(place), end.at(place)}, stop));
+    remains.last = std::move(last);
+    if (start.at(place) > 0) remains.expired_until = io::wall_now().value() - policy.age_max.value_or(end_of_time);
   }
   TRY(reader_.read_from({}));
   return all;
@@ -105,9 +98,8 @@ Result<std::optional<Mark>> ResultMarks::last_mark(const Place& place, Range off
   };
   for (std::int64_t stretch = 100; !last && offsets.from < offsets.to; stretch = std::min(10 * stretch, stretch_max)) {
     const std::int64_t from = std::max(offsets.from, offsets.to - stretch);
-    auto scan = Scan::between(reader_, {{place, from}}, {{place, std::exchange(offsets.to, from)}});
-    if (!scan) return scan.error();
-    TRY(scan->finish(take, stop));
+    auto scan = TAKE(Scan::between(reader_, {{place, from}}, {{place, std::exchange(offsets.to, from)}}));
+    TRY(scan.finish(take, stop));
   }
   return last;
 }

@@ -53,9 +53,8 @@ class Resumption {
       }
     if (select_.uses_previous() || moved || !unread_topics_.empty() || edits_.needs_results()) TRY(read_results(stop));
     TRY(edits_.check());
-    const auto first = offsets_from(reader_, task_.inputs, no_time);
-    if (!first) return first.error();
-    first_ = *first;
+    const auto first = TAKE(offsets_from(reader_, task_.inputs, no_time));
+    first_ = first;
     TRY(stored.empty() ? start_without_offsets(stop) : start_from(stored));
     note_beginnings(stored);
     if (has_replaced_topic_) keep_earlier_results(outbox);
@@ -73,19 +72,17 @@ class Resumption {
 
  private:
   Status read_results(const std::atomic<bool>& stop) {
-    auto places = reader_.partitions(query_.to);
-    if (!places) return places.error();
+    auto places = TAKE(reader_.partitions(query_.to));
     if (select_.uses_previous()) TRY(check_results_last());
     if (select_.uses_previous() && task_.partition) {
-      if (std::ssize(*places) < task_.topic_partitions)
+      if (std::ssize(places) < task_.topic_partitions)
         return Error{Code::invalid,
                      fmt::format("topic {} has {} partitions; previous() with split = true needs {}, like the input",
-                                 query_.to, places->size(), task_.topic_partitions)};
-      *places = {{query_.to, *task_.partition}};
+                                 query_.to, places.size(), task_.topic_partitions)};
+      places = {{query_.to, *task_.partition}};
     }
-    auto scan = Scan::since(reader_, *places, no_time);
-    if (!scan) return scan.error();
-    return scan->finish([&](const Record& record) { return take_result(record); }, stop);
+    auto scan = TAKE(Scan::since(reader_, places, no_time));
+    return scan.finish([&](const Record& record) { return take_result(record); }, stop);
   }
 
   Status check_results_last() {
@@ -122,12 +119,10 @@ class Resumption {
     if (newest_result_ == no_time || newest_result_ < query_.start)
       return start_at(query_.start_latest ? end_of_time : query_.start);
     const Millis next = query_.windows ? query_.windows.next(newest_result_) : newest_result_ + 1;
-    const auto replaced = edits_.has_replaced_inputs();
-    if (!replaced) return replaced.error();
-    if (!query_.windows || select_.uses_previous()) return start_in_new_topics(next, *replaced);
-    const auto recreated = has_recreated_inputs(next, stop);
-    if (!recreated) return recreated.error();
-    if (*replaced || *recreated || has_replaced_topic_) return start_with_other_inputs(next);
+    const auto replaced = TAKE(edits_.has_replaced_inputs());
+    if (!query_.windows || select_.uses_previous()) return start_in_new_topics(next, replaced);
+    const auto recreated = TAKE(has_recreated_inputs(next, stop));
+    if (replaced || recreated || has_replaced_topic_) return start_with_other_inputs(next);
     LOG(warning, "{}: no committed offsets; checking the results in topic {}, and continuing after them", task_.name(),
         query_.to);
     TRY(start_at(next));
@@ -143,9 +138,8 @@ class Resumption {
   // The offsets of a deleted topic go with it. A successor that begins after the newest result can be read from its
   // first record, which neither repeats nor skips one.
   Status start_in_new_topics(Millis next, bool reads_other_topics) {
-    const auto offsets = offsets_from(reader_, task_.inputs, next);
-    if (!offsets) return offsets.error();
-    if (!reads_other_topics && std::ranges::all_of(*offsets, [](const auto& each) { return each.second == 0; })) {
+    const auto offsets = TAKE(offsets_from(reader_, task_.inputs, next));
+    if (!reads_other_topics && std::ranges::all_of(offsets, [](const auto& each) { return each.second == 0; })) {
       LOG(warning, "{}: no committed offsets, and the input is newer than all results; reading it from its start",
           task_.name());
       return start_at(no_time);
@@ -188,9 +182,8 @@ class Resumption {
   }
 
   Status start_at(Millis time) {
-    const auto offsets = offsets_from(reader_, task_.inputs, time);
-    if (!offsets) return offsets.error();
-    for (const Place& place : task_.inputs) checkpoints_.push_back(Checkpoint::starting_at(offsets->at(place)));
+    const auto offsets = TAKE(offsets_from(reader_, task_.inputs, time));
+    for (const Place& place : task_.inputs) checkpoints_.push_back(Checkpoint::starting_at(offsets.at(place)));
     return Ok{};
   }
 
@@ -210,17 +203,16 @@ class Resumption {
   Status start_from(const rdkafka::GroupOffsets& stored) {
     for (const Place& place : task_.inputs) {
       const auto found = stored.find(place);
-      auto checkpoint = found == stored.end() ? Checkpoint::starting_at(first_.at(place))
-                                              : read_for_resuming(found->second.offset, found->second.metadata);
-      if (!checkpoint) return checkpoint.error();
+      auto checkpoint = TAKE(found == stored.end() ? Checkpoint::starting_at(first_.at(place))
+                                                   : read_for_resuming(found->second.offset, found->second.metadata));
       // Tasks of the two kinds neither fence each other nor correct each other's results.
-      if (found != stored.end() && !found->second.metadata.empty() && (checkpoint->split != 0) != query_.split)
+      if (found != stored.end() && !found->second.metadata.empty() && (checkpoint.split != 0) != query_.split)
         return Error{Code::invalid,
                      fmt::format("{}: the query has run with split = {}, and a change could repeat results; change it "
                                  "back, or give the query a new name and a new result topic",
                                  query_.path, !query_.split)};
-      if (found != stored.end() && found->second.metadata.empty()) TRY(keep_windows_whole(place, *checkpoint));
-      checkpoints_.push_back(std::move(*checkpoint));
+      if (found != stored.end() && found->second.metadata.empty()) TRY(keep_windows_whole(place, checkpoint));
+      checkpoints_.push_back(std::move(checkpoint));
     }
     return Ok{};
   }
@@ -230,10 +222,9 @@ class Resumption {
   Status keep_windows_whole(const Place& place, Checkpoint& checkpoint) {
     if (!query_.windows || select_.uses_previous() || newest_result_ == no_time) return Ok{};
     const Millis next = query_.windows.next(newest_result_);
-    const auto offsets = offsets_from(reader_, {place}, next);
-    if (!offsets) return offsets.error();
+    const auto offsets = TAKE(offsets_from(reader_, {place}, next));
     checkpoint.origin = 0;
-    checkpoint.from = std::min(checkpoint.offset, offsets->at(place));
+    checkpoint.from = std::min(checkpoint.offset, offsets.at(place));
     checkpoint.open = checkpoint.newest = next;
     checkpoint.first = oldest_result_;
     return Ok{};
@@ -245,9 +236,8 @@ class Resumption {
     for (std::size_t i = 0; i < checkpoints_.size(); ++i) {
       Checkpoint& checkpoint = checkpoints_[i];
       if (checkpoint.open <= open) continue;
-      const auto offsets = offsets_from(reader_, {task_.inputs[i]}, open - checkpoint.ahead);
-      if (!offsets) return offsets.error();
-      checkpoint.from = std::min(checkpoint.from, std::max(checkpoint.origin, offsets->begin()->second));
+      const auto offsets = TAKE(offsets_from(reader_, {task_.inputs[i]}, open - checkpoint.ahead));
+      checkpoint.from = std::min(checkpoint.from, std::max(checkpoint.origin, offsets.begin()->second));
       checkpoint.open = open;
     }
     return Ok{};
@@ -266,27 +256,24 @@ class Resumption {
     if (query_.start_latest && !has_rows)
       for (Checkpoint& checkpoint : checkpoints_) checkpoint.open = std::max(checkpoint.open, window);
     for (const Checkpoint& checkpoint : checkpoints_) ahead = std::max(ahead, checkpoint.ahead);
-    const auto offsets = offsets_needed(reader_, query_, task_.inputs, window, ahead);
-    if (!offsets) return offsets.error();
+    const auto offsets = TAKE(offsets_needed(reader_, query_, task_.inputs, window, ahead));
     for (std::size_t i = 0; i < checkpoints_.size(); ++i)
-      checkpoints_[i].from = std::min(checkpoints_[i].from, offsets->at(task_.inputs[i]));
+      checkpoints_[i].from = std::min(checkpoints_[i].from, offsets.at(task_.inputs[i]));
     return Ok{};
   }
 
   // The time of the first record that the partition still has; end_of_time if there is none.
   Result<Millis> first_time(const Place& place, const std::atomic<bool>& stop) {
-    const auto end = offsets_from(reader_, {place}, end_of_time);
-    if (!end) return end.error();
-    auto scan = Scan::between(reader_, {{place, first_.at(place)}}, *end);
-    if (!scan) return scan.error();
+    const auto end = TAKE(offsets_from(reader_, {place}, end_of_time));
+    auto scan = TAKE(Scan::between(reader_, {{place, first_.at(place)}}, end));
     std::optional<Millis> time;
     const auto take = [&](const Record& record) -> Status {
       if (!time && record.value && !text::is_history(reader_, record)) time = event_of(query_, reader_, record).time;
       return Ok{};
     };
-    while (!time && !scan->done()) {
+    while (!time && !scan.done()) {
       if (stop) return Error{Code::closed, "stopped"};
-      TRY(scan->step(take, milliseconds(100)));
+      TRY(scan.step(take, milliseconds(100)));
     }
     TRY(reader_.read_from({}));
     return time.value_or(end_of_time);
@@ -297,9 +284,8 @@ class Resumption {
   Result<bool> has_recreated_inputs(Millis next, const std::atomic<bool>& stop) {
     for (const Place& place : task_.inputs) {
       if (first_.at(place) > 0) return false;
-      const auto time = first_time(place, stop);
-      if (!time) return time.error();
-      if (*time < next) return false;
+      const auto time = TAKE(first_time(place, stop));
+      if (time < next) return false;
     }
     return true;
   }
@@ -307,10 +293,9 @@ class Resumption {
   // The results are in doubt from where the query had come, until the oldest record that is left.
   Status doubt_deleted(const Place& place, const Checkpoint& checkpoint, Outbox& outbox,
                        const std::atomic<bool>& stop) {
-    const auto oldest = first_time(place, stop);
-    if (!oldest) return oldest.error();
+    const auto oldest = TAKE(first_time(place, stop));
     const Millis from = std::max<Millis>(checkpoint.done, 0),
-                 to = std::max(from, std::min(*oldest, io::wall_now().value())) + 1;
+                 to = std::max(from, std::min(oldest, io::wall_now().value())) + 1;
     outbox.doubts.push_back({{from, needs_nothing_before(query_, place.topic, to)}});
     return Ok{};
   }
@@ -318,42 +303,39 @@ class Resumption {
   // The time from which the partition still has all records. Those that the query has not read are taken to be in
   // order.
   Result<Millis> whole_from(const Place& place, const Checkpoint& checkpoint, const std::atomic<bool>& stop) {
-    const auto read = newest_deleted(reader_, task_, place, first_.at(place), checkpoint);
-    TRY(read);
-    if (checkpoint.offset >= first_.at(place)) return *read + 1;
+    const auto read = TAKE(newest_deleted(reader_, task_, place, first_.at(place), checkpoint));
+    if (checkpoint.offset >= first_.at(place)) return read + 1;
     const auto oldest = first_time(place, stop);
     const auto policy = retention_policy(reader_, place.topic, task_.environment.kafka);
     TRY(oldest);
     TRY(policy);
     const Millis age = policy->by_age_only ? policy->age_max.value_or(end_of_time) : end_of_time;
-    return std::max(*read + 1, std::min(*oldest, io::wall_now().value() - (age == end_of_time ? 0 : age)));
+    return std::max(read + 1, std::min(*oldest, io::wall_now().value() - (age == end_of_time ? 0 : age)));
   }
 
   // A window that has lost records of its own gets no result. One that lacks only a part of its margins does, since
   // an alarm would otherwise be silent for as long as it looks back; but that must not replace an early one.
   Status withhold_partial(const Place& place, Checkpoint& checkpoint, const std::atomic<bool>& stop) {
-    const auto from = whole_from(place, checkpoint, stop);
-    TRY(from);
+    const auto from = TAKE(whole_from(place, checkpoint, stop));
     const Windows& windows = query_.windows;
     const Millis begun_until = query_.early > 0 ? windows.next(io::wall_now().value()) : no_time;
     const Millis partial =
-        windows.first_from(std::max(*from, std::min(needs_nothing_before(query_, place.topic, *from), begun_until)));
+        windows.first_from(std::max(from, std::min(needs_nothing_before(query_, place.topic, from), begun_until)));
     if (partial > std::max<Millis>(checkpoint.open, 0)) checkpoint.partial = std::max(checkpoint.partial, partial);
     return Ok{};
   }
 
   Status check_ends() {
-    const auto ends = offsets_from(reader_, task_.inputs, end_of_time);
-    if (!ends) return ends.error();
+    const auto ends = TAKE(offsets_from(reader_, task_.inputs, end_of_time));
     for (std::size_t i = 0; i < checkpoints_.size(); ++i) {
       Checkpoint& checkpoint = checkpoints_[i];
       const Place& place = task_.inputs[i];
-      if (checkpoint.offset > ends->at(place))
+      if (checkpoint.offset > ends.at(place))
         return Error{Code::corrupt, fmt::format("{}-{} ends at offset {}, but the query has read it to {}; if the "
                                                 "topic was replaced, delete the group {}",
-                                                place.topic, place.partition, ends->at(place), checkpoint.offset,
+                                                place.topic, place.partition, ends.at(place), checkpoint.offset,
                                                 offsets_group(query_))};
-      checkpoint.again = std::min(checkpoint.again, ends->at(place));
+      checkpoint.again = std::min(checkpoint.again, ends.at(place));
     }
     return Ok{};
   }

@@ -12,18 +12,17 @@
 namespace edgelog::streams {
 
 Result<RetentionPolicy> retention_policy(KafkaReader& reader, const std::string& topic, const KafkaSettings& kafka) {
-  auto settings = rdkafka::topic_settings(reader.handle(), topic, kafka.request_ms);
-  if (!settings) return settings.error();
+  auto settings = TAKE(rdkafka::topic_settings(reader.handle(), topic, kafka.request_ms));
   const auto duration = [&](const std::string& name) -> std::optional<Millis> {
-    const std::string& text = (*settings)[name];
+    const std::string& text = settings[name];
     Millis millis = 0;
     if (std::from_chars(text.data(), text.data() + text.size(), millis).ec != std::errc()) return std::nullopt;
     return millis < 0 ? end_of_time : std::min(millis, end_of_time);
   };
-  RetentionPolicy policy{duration("retention.ms"), (*settings)["retention.bytes"] == "-1", std::nullopt};
-  if ((*settings)["cleanup.policy"].find("compact") != std::string::npos)
+  RetentionPolicy policy{duration("retention.ms"), settings["retention.bytes"] == "-1", std::nullopt};
+  if (settings["cleanup.policy"].find("compact") != std::string::npos)
     policy.compaction_lag = duration("min.compaction.lag.ms").value_or(0);
-  policy.deletes = (*settings)["cleanup.policy"] != "compact";
+  policy.deletes = settings["cleanup.policy"] != "compact";
   return policy;
 }
 
@@ -34,10 +33,9 @@ Result<std::string> too_short_retention(KafkaReader& reader, const Assignment& t
   for (const std::string& topic : query.windows ? query.topics() : std::vector<std::string>()) {
     const Millis margin = margin_before(query, topic), reach = reach_of(query, topic);
     const Millis needed = reach + std::min(reach, outage_min);
-    const auto policy = retention_policy(reader, topic, task.environment.kafka);
-    if (!policy) return policy.error();
-    const bool compacts_early = policy->compaction_lag.value_or(end_of_time) < needed;
-    if (!compacts_early && (!policy->deletes || policy->age_max.value_or(end_of_time) >= needed)) continue;
+    const auto policy = TAKE(retention_policy(reader, topic, task.environment.kafka));
+    const bool compacts_early = policy.compaction_lag.value_or(end_of_time) < needed;
+    if (!compacts_early && (!policy.deletes || policy.age_max.value_or(end_of_time) >= needed)) continue;
     const Result<bool> is_kept = lake == nullptr ? false : lake->keeps(topic);
     if (!is_kept || *is_kept) continue;  // A log that does not answer is reported elsewhere.
     const auto text_of_span = [](Millis span) { return config::write_duration(milliseconds(span)); };
@@ -56,7 +54,7 @@ Result<std::string> too_short_retention(KafkaReader& reader, const Assignment& t
         "{} to at least {}, or {}",
         query.path, as_table,
         margin > 0 ? "a view looks back " + text_of_span(margin) : "its windows are " + query.grid, topic,
-        text_of_span(compacts_early ? *policy->compaction_lag : *policy->age_max),
+        text_of_span(compacts_early ? *policy.compaction_lag : *policy.age_max),
         compacts_early ? "min.compaction.lag.ms" : "retention.ms", text_of_span(advised),
         margin > 0 ? "look back less" : "keep the topic in a lake");
   }
@@ -66,28 +64,24 @@ Result<std::string> too_short_retention(KafkaReader& reader, const Assignment& t
 Result<Millis> Retention::complete_from(const Engine& engine, Duration age_max) {
   if (reader_ && io::boottime_now() - checked_ < age_max) return expiry_.complete_from;
   if (!reader_) {
-    auto reader = open_reader(task_.environment.kafka, task_.query);
-    if (!reader) return reader.error();
-    reader_ = std::move(*reader);
+    auto reader = TAKE(open_reader(task_.environment.kafka, task_.query));
+    reader_ = std::move(reader);
   }
-  const auto starts = offsets_from(*reader_, task_.inputs, no_time);
-  if (!starts) return starts.error();
+  const auto starts = TAKE(offsets_from(*reader_, task_.inputs, no_time));
   Millis ahead = 0;
   for (std::size_t i = 0; i < task_.inputs.size(); ++i) {
     const Place& place = task_.inputs[i];
-    const std::int64_t start = starts->at(place);
+    const std::int64_t start = starts.at(place);
     const Checkpoint checkpoint = engine.checkpoint(i);
     ahead = std::max(ahead, checkpoint.ahead);
     expiry_.fixed_until = std::max({expiry_.fixed_until, checkpoint.frozen, checkpoint.partial});
     const std::int64_t first_used =
         margin_before(task_.query, place.topic) + task_.query.silence > 0 ? 0 : checkpoint.origin;
     if (start <= first_used || std::exchange(log_starts_[place], start) == start) continue;
-    const auto newest = newest_deleted(*reader_, task_, place, start, checkpoint);
-    if (!newest) return newest.error();
-    expiry_.complete_from =
-        std::max(expiry_.complete_from, needs_nothing_before(task_.query, place.topic, *newest + 1));
+    const auto newest = TAKE(newest_deleted(*reader_, task_, place, start, checkpoint));
+    expiry_.complete_from = std::max(expiry_.complete_from, needs_nothing_before(task_.query, place.topic, newest + 1));
     Millis& deleted_until = expiry_.deleted_until.try_emplace(place.topic, no_time).first->second;
-    deleted_until = std::max(deleted_until, *newest + 1);
+    deleted_until = std::max(deleted_until, newest + 1);
   }
   TRY(allow_for_compaction(ahead));
   expiry_.ahead = ahead;
@@ -100,9 +94,8 @@ Result<Millis> Retention::correctable_from(const Engine& engine, Lake& lake) {
   TRY(complete_from(engine, seconds(5)));
   Millis from = expiry_.fixed_until;
   for (const auto& [topic, deleted_until] : expiry_.deleted_until) {
-    const auto is_kept = lake.keeps(topic);
-    TRY(is_kept);
-    if (!*is_kept) from = std::max(from, needs_nothing_before(task_.query, topic, deleted_until));
+    const auto is_kept = TAKE(lake.keeps(topic));
+    if (!is_kept) from = std::max(from, needs_nothing_before(task_.query, topic, deleted_until));
   }
   return from;
 }
@@ -143,27 +136,23 @@ Millis Retention::untouched_before(const Engine& engine, const LakePass* tables)
 Result<Expiry> Retention::expiry(const Engine& engine) {
   TRY(complete_from(engine, Duration{}));
   if (expiry_.deleted_until.empty()) return expiry_;
-  const auto places = reader_->partitions(task_.query.to);
-  if (!places) return places.error();
-  const auto starts = offsets_from(*reader_, *places, no_time);
-  if (!starts) return starts.error();
-  const auto policy = retention_policy(*reader_, task_.query.to, task_.environment.kafka);
-  if (!policy) return policy.error();
-  const Millis now = io::wall_now().value(), age = policy->age_max.value_or(end_of_time);
+  const auto places = TAKE(reader_->partitions(task_.query.to));
+  const auto starts = TAKE(offsets_from(*reader_, places, no_time));
+  const auto policy = TAKE(retention_policy(*reader_, task_.query.to, task_.environment.kafka));
+  const Millis now = io::wall_now().value(), age = policy.age_max.value_or(end_of_time);
   Millis& from = expiry_.results_from;
-  if (std::ranges::any_of(*starts, [](const auto& start) { return start.second > 0; }))
-    from = std::max(from, policy->by_age_only && age != end_of_time ? now - age : now);
-  if (policy->compaction_lag) from = std::max(from, now - *policy->compaction_lag);
+  if (std::ranges::any_of(starts, [](const auto& start) { return start.second > 0; }))
+    from = std::max(from, policy.by_age_only && age != end_of_time ? now - age : now);
+  if (policy.compaction_lag) from = std::max(from, now - *policy.compaction_lag);
   return expiry_;
 }
 
 // Compaction does not move the start of a partition.
 Status Retention::allow_for_compaction(Millis ahead) {
   for (const std::string& topic : task_.query.topics()) {
-    const auto policy = retention_policy(*reader_, topic, task_.environment.kafka);
-    if (!policy) return policy.error();
-    if (!policy->compaction_lag) continue;
-    const Millis thinned_until = io::wall_now().value() - *policy->compaction_lag + ahead;
+    const auto policy = TAKE(retention_policy(*reader_, topic, task_.environment.kafka));
+    if (!policy.compaction_lag) continue;
+    const Millis thinned_until = io::wall_now().value() - *policy.compaction_lag + ahead;
     expiry_.fixed_until = std::max(expiry_.fixed_until, needs_nothing_before(task_.query, topic, thinned_until));
   }
   return Ok{};
@@ -173,8 +162,7 @@ Status Retention::allow_for_compaction(Millis ahead) {
 // always gives one, but a coarse one where many records were late.
 Result<Millis> newest_deleted(KafkaReader& reader, const Assignment& task, const Place& place, std::int64_t log_start,
                               const Checkpoint& checkpoint) {
-  auto scan = Scan::between(reader, {{place, log_start}}, {{place, checkpoint.offset}});
-  if (!scan) return scan.error();
+  auto scan = TAKE(Scan::between(reader, {{place, log_start}}, {{place, checkpoint.offset}}));
   std::optional<Millis> oldest;
   Timeline::Bounds deleted;
   const auto note_first = [&](const Record& record) -> Status {
@@ -183,14 +171,13 @@ Result<Millis> newest_deleted(KafkaReader& reader, const Assignment& task, const
     deleted = checkpoint.timeline.newest_before(record.offset, *oldest);
     return Ok{};
   };
-  while (!oldest && !scan->done()) TRY(scan->step(note_first, milliseconds(100)));
+  while (!oldest && !scan.done()) TRY(scan.step(note_first, milliseconds(100)));
   TRY(reader.read_from({}));
 
-  const auto policy = retention_policy(reader, place.topic, task.environment.kafka);
-  if (!policy) return policy.error();
-  const bool ages = policy->age_max.value_or(end_of_time) != end_of_time;
-  const Millis expired = ages ? io::wall_now().value() - *policy->age_max : no_time;
-  const bool by_age = ages && policy->by_age_only && deleted.at_least <= expired;
+  const auto policy = TAKE(retention_policy(reader, place.topic, task.environment.kafka));
+  const bool ages = policy.age_max.value_or(end_of_time) != end_of_time;
+  const Millis expired = ages ? io::wall_now().value() - *policy.age_max : no_time;
+  const bool by_age = ages && policy.by_age_only && deleted.at_least <= expired;
   const Millis bound = std::max({oldest.value_or(end_of_time), expired, by_age ? no_time : deleted.at_most});
   // After a pause, the oldest record that is left says little about those before it.
   const Millis before_pause = std::max(expired, checkpoint.timeline.newest_until(log_start));

@@ -18,9 +18,8 @@ namespace {
 // finds no record for any time, and such a partition has to be read from its start. This returns those starts.
 Result<Positions> starts_without_search(KafkaReader& reader, const std::vector<Place>& places) {
   if (places.empty()) return Positions();
-  const auto epoch = reader.leader_epoch(places.front());
-  TRY(epoch);
-  if (*epoch >= 0) return Positions();  // our own broker
+  const auto epoch = TAKE(reader.leader_epoch(places.front()));
+  if (epoch >= 0) return Positions();  // our own broker
   auto starts = reader.offsets_at(places, RD_KAFKA_OFFSET_BEGINNING);
   const auto oldest = reader.offsets_at(places, 0);
   TRY(starts);
@@ -48,18 +47,16 @@ Result<Positions> offsets_from(KafkaReader& reader, const std::vector<Place>& pl
   // The ends come first, so that a record which arrives between the two requests is not skipped.
   auto offsets = reader.offsets_at(places, RD_KAFKA_OFFSET_END);
   if (!offsets || time == end_of_time) return offsets;
-  const auto found = reader.offsets_at(places, time);
-  if (!found) return found.error();
+  const auto found = TAKE(reader.offsets_at(places, time));
   std::vector<Place> unanswered;
-  for (const auto& [place, offset] : *found) {
+  for (const auto& [place, offset] : found) {
     if (offset >= 0)
       (*offsets)[place] = offset;
     else if (offsets->at(place) > 0)
       unanswered.push_back(place);
   }
-  const auto starts = starts_without_search(reader, unanswered);
-  TRY(starts);
-  for (const auto& [place, start] : *starts) (*offsets)[place] = start;
+  const auto starts = TAKE(starts_without_search(reader, unanswered));
+  for (const auto& [place, start] : starts) (*offsets)[place] = start;
   return offsets;
 }
 
@@ -69,9 +66,8 @@ Result<Positions> offsets_needed(KafkaReader& reader, const Query& query, const 
   for (const std::string& topic : query.topics()) {
     std::vector<Place> of_topic = places;
     std::erase_if(of_topic, [&](const Place& place) { return place.topic != topic; });
-    auto offsets = offsets_from(reader, of_topic, needed_from(query, topic, window) - ahead);
-    if (!offsets) return offsets.error();
-    all.merge(*offsets);
+    auto offsets = TAKE(offsets_from(reader, of_topic, needed_from(query, topic, window) - ahead));
+    all.merge(offsets);
   }
   return all;
 }
@@ -79,9 +75,8 @@ Result<Positions> offsets_needed(KafkaReader& reader, const Query& query, const 
 Result<std::vector<Place>> input_partitions(KafkaReader& reader, const Query& query) {
   std::vector<Place> all;
   for (const std::string& topic : query.topics()) {
-    const auto places = reader.partitions(topic);
-    if (!places) return places.error();
-    all.insert(all.end(), places->begin(), places->end());
+    const auto places = TAKE(reader.partitions(topic));
+    all.insert(all.end(), places.begin(), places.end());
   }
   std::sort(all.begin(), all.end());
   return all;
@@ -139,12 +134,10 @@ Result<Scan> Scan::between(KafkaReader& reader, const Positions& from, Positions
 }
 
 Result<Scan> Scan::since(KafkaReader& reader, const std::vector<Place>& places, Millis time) {
-  const auto from = offsets_from(reader, places, time);
-  if (!from) return from.error();
-  TRY(reader.read_from({from->begin(), from->end()}));
-  auto until = reader.high_watermarks();
-  if (!until) return until.error();
-  return Scan(reader, std::move(*until));
+  const auto from = TAKE(offsets_from(reader, places, time));
+  TRY(reader.read_from({from.begin(), from.end()}));
+  auto until = TAKE(reader.high_watermarks());
+  return Scan(reader, std::move(until));
 }
 
 bool Scan::done() const {

@@ -11,16 +11,14 @@ constexpr std::size_t left_out_max = 1'000;
 }  // namespace
 
 Status TableFeed::open(const KafkaSettings& kafka, const Query& query, const std::atomic<bool>& stop) {
-  auto reader = open_reader(kafka, query);
-  if (!reader) return reader.error();
-  reader_ = std::move(*reader);
+  auto reader = TAKE(open_reader(kafka, query));
+  reader_ = std::move(reader);
   generation_ = reader_->generation();
   const auto places = reader_->partitions(spec_.topic);
   if (!places) return Error{places.error().code, spec_.place + ": " + places.error().what};
-  auto scan = Scan::since(*reader_, *places, no_time);
-  if (!scan) return scan.error();
-  TRY(scan->finish([&](const Record& record) { return apply(record); }, stop));
-  return reader_->read_from({scan->until().begin(), scan->until().end()});
+  auto scan = TAKE(Scan::since(*reader_, *places, no_time));
+  TRY(scan.finish([&](const Record& record) { return apply(record); }, stop));
+  return reader_->read_from({scan.until().begin(), scan.until().end()});
 }
 
 Status TableFeed::step() {

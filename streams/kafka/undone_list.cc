@@ -33,9 +33,8 @@ std::atomic<std::int64_t> list_absent_until{0};
 Result<RecordPlaces> take_expired(KafkaReader& reader, RecordPlaces& places) {
   RecordPlaces expired;
   for (auto& [place, wanted] : places) {
-    const auto ends = reader.ends(place);
-    TRY(ends);
-    const auto is_gone = [&](const auto& each) { return each.first < ends->first || each.first >= ends->end; };
+    const auto ends = TAKE(reader.ends(place));
+    const auto is_gone = [&](const auto& each) { return each.first < ends.first || each.first >= ends.end; };
     std::ranges::copy_if(wanted, std::back_inserter(expired[place]), is_gone);
     std::erase_if(wanted, is_gone);
   }
@@ -47,9 +46,8 @@ Status fetch_run(KafkaReader& reader, const Place& place, const RecordPlaces::ma
                  const Scan::Take& take, const std::atomic<bool>& stop) {
   const std::int64_t from = wanted[next++].first;
   while (next < wanted.size() && wanted[next].first - wanted[next - 1].first <= place_gap_max) ++next;
-  auto scan = Scan::between(reader, {{place, from}}, {{place, wanted[next - 1].first + 1}});
-  TRY(scan);
-  return scan->finish(take, stop);
+  auto scan = TAKE(Scan::between(reader, {{place, from}}, {{place, wanted[next - 1].first + 1}}));
+  return scan.finish(take, stop);
 }
 
 }  // namespace
@@ -119,9 +117,8 @@ void UndoneList::take(const Record& record) {
 // A client of its own for each task would cost threads and connections, so it has one only while it reads.
 Status UndoneList::read_if_grown(rd_kafka_t* asker, const std::atomic<bool>& stop) {
   const Place place{name, 0};
-  const auto ends = rdkafka::list_offsets(asker, {place}, RD_KAFKA_OFFSET_END, undone_wait_ms);
-  TRY(ends);
-  if (ends->at(place) == position()) return Ok{};
+  const auto ends = TAKE(rdkafka::list_offsets(asker, {place}, RD_KAFKA_OFFSET_END, undone_wait_ms));
+  if (ends.at(place) == position()) return Ok{};
   const auto note = [this](const Record& record) -> Status {
     take(record);
     return Ok{};
@@ -134,10 +131,9 @@ Status UndoneList::read_if_grown(rd_kafka_t* asker, const std::atomic<bool>& sto
 Status UndoneList::read_on(rd_kafka_t* asker, const std::atomic<bool>& stop) {
   next_read_ = io::boottime_now() + undone_interval;
   if (!exists_) {
-    const auto is_listed = is_topic_listed(asker, name);
-    TRY(is_listed);
-    if (!*is_listed) list_absent_until = next_read_.value();
-    if (!*is_listed) return Ok{};
+    const auto is_listed = TAKE(is_topic_listed(asker, name));
+    if (!is_listed) list_absent_until = next_read_.value();
+    if (!is_listed) return Ok{};
   }
   Status read = read_if_grown(asker, stop);
   exists_ = static_cast<bool>(read);
@@ -174,18 +170,17 @@ Result<RecordPlaces> fetch_places(const Assignment& task, RecordPlaces places,
                                   const std::function<Status(const Place&, const Event&)>& take,
                                   const std::atomic<bool>& stop) {
   if (places.empty()) return places;
-  const auto reader = open_reader(task.environment.kafka, task.query);
-  TRY(reader);
-  auto missing = take_expired(**reader, places);
+  const auto reader = TAKE(open_reader(task.environment.kafka, task.query));
+  auto missing = take_expired(*reader, places);
   TRY(missing);
   for (const auto& partition : places) {
     std::set<std::pair<std::int64_t, Millis>> unseen(partition.second.begin(), partition.second.end());
     const Scan::Take take_if_wanted = [&](const Record& record) -> Status {
       if (unseen.erase({record.offset, record.at_ms}) == 0) return Ok{};
-      return take(partition.first, event_of(task.query, **reader, record));
+      return take(partition.first, event_of(task.query, *reader, record));
     };
     for (std::size_t next = 0; next < partition.second.size();)
-      TRY(fetch_run(**reader, partition.first, partition.second, next, take_if_wanted, stop));
+      TRY(fetch_run(*reader, partition.first, partition.second, next, take_if_wanted, stop));
     std::ranges::copy(unseen, std::back_inserter((*missing)[partition.first]));
   }
   return missing;

@@ -29,13 +29,11 @@ TaskOffsets withdrawn_offsets(const Environment& environment, const GroupCheckpo
 
 Status withdraw_task(const Environment& environment, const std::string& group, const std::string& task,
                      GroupReader& groups, const std::atomic<bool>& stop) {
-  const auto writer = rdkafka::KafkaWriter::open(environment.kafka, {{"transactional.id", group + task}});
-  if (!writer) return writer.error();
-  rdkafka::Transactions transactions(**writer, stop);
+  const auto writer = TAKE(rdkafka::KafkaWriter::open(environment.kafka, {{"transactional.id", group + task}}));
+  rdkafka::Transactions transactions(*writer, stop);
   TRY(transactions.init());
-  const auto checkpoints = groups.read(group);
-  if (!checkpoints) return checkpoints.error();
-  const TaskOffsets tasks = withdrawn_offsets(environment, *checkpoints);
+  const auto checkpoints = TAKE(groups.read(group));
+  const TaskOffsets tasks = withdrawn_offsets(environment, checkpoints);
   if (!tasks.contains(task)) return Ok{};
   TRY(transactions.begin());
   return transactions.commit(group, tasks.at(task));
@@ -44,9 +42,8 @@ Status withdraw_task(const Environment& environment, const std::string& group, c
 Status write_without_transaction(KafkaSettings settings, const std::string& group,
                                  const rdkafka::GroupOffsets& offsets) {
   settings.properties.emplace_back("group.id", group);
-  const auto reader = KafkaReader::open_alone(settings);
-  if (!reader) return reader.error();
-  return rdkafka::write_offsets(**reader, offsets);
+  const auto reader = TAKE(KafkaReader::open_alone(settings));
+  return rdkafka::write_offsets(*reader, offsets);
 }
 
 }  // namespace
@@ -58,9 +55,8 @@ bool may_withdraw(const Environment& environment, const GroupCheckpoints& checkp
 Status withdraw(const Environment& environment, const std::string& query, GroupReader& groups,
                 const std::atomic<bool>& stop) {
   const std::string group = offsets_group(query);
-  const auto checkpoints = groups.read(group);
-  if (!checkpoints) return checkpoints.error();
-  for (const auto& [task, offsets] : withdrawn_offsets(environment, *checkpoints)) {
+  const auto checkpoints = TAKE(groups.read(group));
+  for (const auto& [task, offsets] : withdrawn_offsets(environment, checkpoints)) {
     if (environment.guarantee != Guarantee::at_least_once) {
       Status status = withdraw_task(environment, group, task, groups, stop);
       if (status) continue;

@@ -34,9 +34,8 @@ Result<bool> Lake::keeps(const std::string& topic) {
     cluster_ = std::make_unique<ops::Cluster>(*login);
   }
   TRY(cluster_->refresh(topic));
-  const auto offers = ops::read_offers(*cluster_);
-  TRY(offers);
-  answer = {!ops::offers_of(*offers, topic).empty(), io::boottime_now() + answer_lifetime};
+  const auto offers = TAKE(ops::read_offers(*cluster_));
+  answer = {!ops::offers_of(offers, topic).empty(), io::boottime_now() + answer_lifetime};
   return answer.is_kept;
 }
 
@@ -58,12 +57,10 @@ Result<std::shared_ptr<const ops::History>> Lake::open_history(const std::string
 Result<std::unique_ptr<LakePass>> Lake::open(const std::vector<std::string>& topics, Millis window, Prefer prefer) {
   LakePass::Tables tables;
   for (const std::string& topic : topics) {
-    const auto is_kept = keeps(topic);
-    TRY(is_kept);
-    if (!*is_kept) continue;
-    auto history = open_history(topic, window, prefer);
-    TRY(history);
-    if (*history) tables[topic] = std::move(*history);
+    const auto is_kept = TAKE(keeps(topic));
+    if (!is_kept) continue;
+    auto history = TAKE(open_history(topic, window, prefer));
+    if (history) tables[topic] = std::move(history);
   }
   if (tables.empty()) return std::unique_ptr<LakePass>();
   return std::make_unique<LakePass>(query_, std::move(tables));
@@ -72,9 +69,8 @@ Result<std::unique_ptr<LakePass>> Lake::open(const std::vector<std::string>& top
 Result<Millis> Lake::log_complete_from(const std::string& topic) {
   ASSERT(cluster_ != nullptr);
   TRY(cluster_->refresh(topic));
-  const auto partitions = ops::read_partitions(*cluster_, topic);
-  TRY(partitions);
-  return ops::log_complete_since_ms(*cluster_, *partitions);
+  const auto partitions = TAKE(ops::read_partitions(*cluster_, topic));
+  return ops::log_complete_since_ms(*cluster_, partitions);
 }
 
 }  // namespace edgelog::streams

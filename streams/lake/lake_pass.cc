@@ -72,9 +72,8 @@ class LakePass::Reading {
   // `pieces_` are always those of the first of `files_`.
   Status open_ahead() {
     if (opening_.valid() && !is_pending(opening_, unpacking_.valid() ? std::chrono::milliseconds(0) : wait_if_idle())) {
-      const auto opened = opening_.get();
-      TRY(opened);
-      pieces_.assign(opened->begin(), opened->end());
+      const auto opened = TAKE(opening_.get());
+      pieces_.assign(opened.begin(), opened.end());
       if (pieces_.empty()) files_.pop_front();
     }
     if (pieces_.empty() && !opening_.valid() && !files_.empty())
@@ -84,17 +83,15 @@ class LakePass::Reading {
 
   Status unpack_ahead() {
     if (!rows_ && unpacking_.valid() && !is_pending(unpacking_, wait_if_idle())) {
-      auto unpacked = unpacking_.get();
-      TRY(unpacked);
-      rows_ = std::make_shared<const Unpacked>(std::move(*unpacked));
+      auto unpacked = TAKE(unpacking_.get());
+      rows_ = std::make_shared<const Unpacked>(std::move(unpacked));
       next_row_ = 0;
     }
     if (unpacking_.valid() || pieces_.empty()) return Ok{};
     const auto unpack = [reader = files_.front().reader, piece = pieces_.front()]() -> Result<Unpacked> {
       ::malloc_trim(0);  // Each of these threads may have another heap, in which earlier pieces have left holes.
-      auto rows = reader->read(piece);
-      TRY(rows);
-      return Unpacked{reader, std::move(*rows)};
+      auto rows = TAKE(reader->read(piece));
+      return Unpacked{reader, std::move(rows)};
     };
     unpacking_ = std::async(in_background, unpack);
     pieces_.pop_front();

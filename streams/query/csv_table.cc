@@ -115,38 +115,34 @@ Status read_csv(const TableSpec& spec, const std::function<DateUse(std::string_v
                 const std::function<Status(std::string_view cells)>& add, std::string& doubt) {
   std::optional<text::Encoding> encoding;
   if (!spec.encoding.empty()) {
-    auto named = text::Encoding::named(spec.encoding);
-    if (!named) return named.error();
-    encoding.emplace(std::move(*named));
+    auto named = TAKE(text::Encoding::named(spec.encoding));
+    encoding.emplace(std::move(named));
   }
   csv::Form form;
   form.delimiter = ',';
   form.short_rows = true;
   for (const Field& field : spec.fields) form.wanted.push_back(field.name);
   const auto open = [&] { return csv::TableFile::open({spec.file, nullptr}, form, encoding ? &*encoding : nullptr); };
-  auto first = open(), second = open();
-  if (!first) return first.error();
-  if (!second || first->columns() != second->columns())
-    return Error{Code::io, spec.file + " changed while it was read"};
+  auto first = TAKE(open(), second = open());
+  if (!second || first.columns() != second->columns()) return Error{Code::io, spec.file + " changed while it was read"};
 
   const csv::Decimal declared = spec.decimal == "," ? csv::Decimal::comma : csv::Decimal::point;
-  std::vector columns(first->columns().size(), CsvColumn(spec.decimal.empty() ? csv::Decimal::unknown : declared));
+  std::vector columns(first.columns().size(), CsvColumn(spec.decimal.empty() ? csv::Decimal::unknown : declared));
   std::vector<DateColumn> dates(columns.size());
-  TRY(each_csv_row(*first, [&](const auto& cells) -> Status {
+  TRY(each_csv_row(first, [&](const auto& cells) -> Status {
     for (std::size_t i = 0; i < cells.size(); ++i) {
       columns[i].survey(cells[i]);
       dates[i].survey(cells[i]);
     }
     return Ok{};
   }));
-  std::vector<Field> fields = csv_fields(spec, first->columns(), columns);
+  std::vector<Field> fields = csv_fields(spec, first.columns(), columns);
   for (std::size_t i = 0; i < fields.size(); ++i) {
     const bool is_declared = std::ranges::count(spec.fields, fields[i].name, &Field::name) > 0;
     if (is_declared) continue;
     if (fields[i].type == Type::text) {
-      const auto remark = dates[i].decide(use_of(fields[i].name), spec.dates, fields[i].name);
-      if (!remark) return remark.error();
-      if (!remark->empty()) doubt = spec.place + ": " + *remark;
+      const auto remark = TAKE(dates[i].decide(use_of(fields[i].name), spec.dates, fields[i].name));
+      if (!remark.empty()) doubt = spec.place + ": " + remark;
     }
     if (fields[i].type == Type::integer) fields[i].guess = Field::Guess::whole_numbers;
     if (fields[i].type == Type::text && dates[i].has_dates()) fields[i].guess = Field::Guess::dates;

@@ -90,9 +90,8 @@ Result<Query> read_query(const std::string& path) {
   std::error_code ignored;
   if (std::filesystem::is_directory(path, ignored))
     return Error{Code::invalid, path + ": expected a query file, got a directory"};
-  const auto document = config::Document::from_file(path);
-  if (!document) return document.error();
-  return read_query(*document, path);
+  const auto document = TAKE(config::Document::from_file(path));
+  return read_query(document, path);
 }
 
 Result<Query> read_query(const config::Document& document, const std::string& path) {

@@ -82,9 +82,8 @@ Status Scratch::spill(Bucket& bucket) {
     return Error{Code::full, fmt::format("the rows of the windows exceeded scratch = \"{}MiB\"; raise it, or compute "
                                          "long windows from the results of short ones",
                                          bytes_max_ >> 20)};
-  const auto opened = writable_file();
-  if (!opened) return opened.error();
-  ScratchFile& file = **opened;
+  const auto opened = TAKE(writable_file());
+  ScratchFile& file = *opened;
   if (file.size == 0 || file.size % measure_interval_bytes + size >= measure_interval_bytes) measure_capacity();
   for (std::size_t done = 0; done < size;) {
     const ssize_t written =
@@ -92,7 +91,7 @@ Status Scratch::spill(Bucket& bucket) {
     if (written <= 0) return scratch_error("write a scratch file in " + directory_);
     done += static_cast<std::size_t>(written);
   }
-  bucket.extents_.push_back({*opened, file.size, size});
+  bucket.extents_.push_back({opened, file.size, size});
   file.size += size;
   *bytes_ += size;
   std::string().swap(bucket.tail);

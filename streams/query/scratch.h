@@ -36,9 +36,8 @@ class Bucket {
   Status read(Take take) const {
     std::string buffer;
     for (std::size_t i = 0; i < chunks(); ++i) {
-      auto rest = chunk(i, buffer);
-      if (!rest) return rest.error();
-      while (!rest->empty()) TRY(take(*rest));
+      auto rest = TAKE(chunk(i, buffer));
+      while (!rest.empty()) TRY(take(rest));
     }
     return Ok{};
   }

@@ -79,18 +79,17 @@ Status Catalog::load(Result<Query> query, Entry& entry) {
 }
 
 Status Catalog::reload() {
-  const auto files = query_files(directory_);
-  if (!files) return files.error();
-  if (files->empty()) LOG(warning, "{} has no *.toml files; add a query and send SIGHUP", directory_);
+  const auto files = TAKE(query_files(directory_));
+  if (files.empty()) LOG(warning, "{} has no *.toml files; add a query and send SIGHUP", directory_);
   Entries before = entries(), after;
   std::map<std::string, const Query*> running;
   for (const auto& [name, entry] : before)
     if (entry.job) running[name] = &entry.job->query();
   Links links;
-  std::vector<Result<Query>> queries = read_queries(*files, running, links);
+  std::vector<Result<Query>> queries = read_queries(files, running, links);
   roster_.set_files(std::move(links));
   for (std::size_t i = 0; i < queries.size(); ++i) {
-    const std::string name = std::filesystem::path((*files)[i]).stem();
+    const std::string name = std::filesystem::path(files[i]).stem();
     Entry& entry = after[name] = {before[name].job, ""};
     before.erase(name);
     if (const Status status = load(std::move(queries[i]), entry); status) {

@@ -43,14 +43,12 @@ const GroupCheckpoints::value_type* newest_checkpoint(const GroupCheckpoints& ch
 Result<MaybeEarlierRun> run_in_results(const Assignment& task, const std::atomic<bool>& stop) {
   const Query& query = task.query;
   MaybeEarlierRun run;
-  const auto opened = open_reader(task.environment.kafka, query);
-  TRY(opened);
-  KafkaReader& reader = **opened;
+  const auto opened = TAKE(open_reader(task.environment.kafka, query));
+  KafkaReader& reader = *opened;
   const auto places = reader.partitions(query.to);
   if (!places && places.error().code == Code::not_found) return run;
   TRY(places);
-  auto scan = Scan::since(reader, *places, no_time);
-  TRY(scan);
+  auto scan = TAKE(Scan::since(reader, *places, no_time));
   const auto take = [&](const Record& record) -> Status {
     const std::string writer = reader.header(record, writer_header);
     if (writer.substr(0, writer.find('.')) != query.name && !written_by(query, reader, record)) return Ok{};
@@ -62,7 +60,7 @@ Result<MaybeEarlierRun> run_in_results(const Assignment& task, const std::atomic
     }
     return Ok{};
   };
-  TRY(scan->finish(take, stop));
+  TRY(scan.finish(take, stop));
   return run;
 }
 
@@ -79,9 +77,8 @@ Result<MaybeEarlierRun> earlier_run(const Assignment& task, const GroupCheckpoin
 // Days in another zone would cut through those of a query whose results this one reads. Empty if it reads none.
 Result<std::string> zone_of_writers(const Assignment& task, GroupReader& groups) {
   for (const std::string& name : task.environment.links()->writers(task.query.name)) {
-    const auto checkpoints = groups.read(offsets_group(name));
-    TRY(checkpoints);
-    const auto* const newest = newest_checkpoint(*checkpoints);
+    const auto checkpoints = TAKE(groups.read(offsets_group(name)));
+    const auto* const newest = newest_checkpoint(checkpoints);
     const GridParts grid = parts_of_grid(newest == nullptr ? "" : newest->second.grid);
     if (grid.lengths.ends_with('d') || grid.lengths.ends_with('w') || grid.lengths.ends_with("mo")) return grid.zone;
   }
@@ -91,13 +88,12 @@ Result<std::string> zone_of_writers(const Assignment& task, GroupReader& groups)
 Result<std::string> zone_of_sites(const Assignment& task) {
   const KafkaSettings& kafka = task.environment.kafka;
   const auto login = ops::worker_login(kafka.brokers, kafka.properties, milliseconds(kafka.request_ms));
-  const auto zones = login ? ops::read_site_zones(*login) : ops::SiteZones{};
-  TRY(zones);
-  if (!zones->differ()) return zones->common();
+  const auto zones = TAKE(login ? ops::read_site_zones(*login) : ops::SiteZones{});
+  if (!zones.differ()) return zones.common();
   return Error{Code::invalid,
                fmt::format("{}: its windows ({}) need a time zone, and the sites have several ({}); add one, such as "
                            "zone = \"{}\"",
-                           task.query.path, task.query.grid, fmt::join(zones->names, ", "), *zones->names.begin())};
+                           task.query.path, task.query.grid, fmt::join(zones.names, ", "), *zones.names.begin())};
 }
 
 Status settle_zone(const Assignment& task, const MaybeEarlierRun& earlier, GroupReader& groups, Query& query) {
@@ -129,14 +125,12 @@ Result<SettledQuery> settle_defaults(const Assignment& task, const std::atomic<b
   Query& query = settled.query;
   if (!query.has_default_time && !query.has_default_strict && !query.former_time && !query.lacks_zone()) return settled;
   GroupReader groups(task.environment.kafka);
-  const auto checkpoints = groups.read(offsets_group(query));
-  TRY(checkpoints);
-  const auto earlier = earlier_run(task, *checkpoints, stop);
-  TRY(earlier);
-  if (has_run_with_former_time(query, *checkpoints)) query.time_source = *query.former_time;
-  if (*earlier && query.has_default_time) query.time_source = (*earlier)->time;
-  if (*earlier && query.has_default_strict) query.strict = (*earlier)->strict;
-  if (query.lacks_zone()) TRY(settle_zone(task, *earlier, groups, query));
+  const auto checkpoints = TAKE(groups.read(offsets_group(query)));
+  const auto earlier = TAKE(earlier_run(task, checkpoints, stop));
+  if (has_run_with_former_time(query, checkpoints)) query.time_source = *query.former_time;
+  if (earlier && query.has_default_time) query.time_source = earlier->time;
+  if (earlier && query.has_default_strict) query.strict = earlier->strict;
+  if (query.lacks_zone()) TRY(settle_zone(task, earlier, groups, query));
   settled.warning = warning_about(task.query, query);
   return settled;
 }

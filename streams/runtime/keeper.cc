@@ -23,9 +23,8 @@ Result<bool> log_has_kept(KafkaReader& reader, const Positions& ends, Positions&
   for (const auto& [place, end] : ends) {
     const auto epoch = stored.extract(epoch_place(place));
     if (!stored.contains(place)) continue;
-    const auto fork = epoch.empty() || epoch.mapped() < 0 ? -1 : reader.went_back_to(place, epoch.mapped());
-    if (!fork) return fork.error();
-    if (refill::resume({stored.at(place)}, {.end = end, .fork = *fork}).kind == refill::Resumption::goes_on) ++intact;
+    const auto fork = TAKE(epoch.empty() || epoch.mapped() < 0 ? -1 : reader.went_back_to(place, epoch.mapped()));
+    if (refill::resume({stored.at(place)}, {.end = end, .fork = fork}).kind == refill::Resumption::goes_on) ++intact;
   }
   return intact == stored.size();
 }
@@ -39,13 +38,11 @@ Status seek_kept(KafkaReader& reader, const std::vector<Place>& places, KeptResu
   const auto obeyed = stored->extract(erasure_place());
   const bool has_erased = (obeyed.empty() ? no_entry : obeyed.mapped()) != erased_until;
   for (const Place& place : places) {
-    const auto epoch = reader.leader_epoch(place);
-    if (!epoch) return epoch.error();
-    epochs[epoch_place(place)] = *epoch;
+    const auto epoch = TAKE(reader.leader_epoch(place));
+    epochs[epoch_place(place)] = epoch;
   }
-  const auto is_intact = log_has_kept(reader, *ends, *stored);
-  if (!is_intact) return is_intact.error();
-  if (!*is_intact || has_erased) {
+  const auto is_intact = TAKE(log_has_kept(reader, *ends, *stored));
+  if (!is_intact || has_erased) {
     TRY(kept.clear());
     stored->clear();
   }
@@ -89,9 +86,8 @@ Status keep_results(const Environment& environment, const Query& query, worker::
                     const std::atomic<bool>& stop) {
   KeptResults kept(query);
   TRY(kept.open(environment));
-  const auto opened = open_reader(environment.kafka, query);
-  if (!opened) return opened.error();
-  KafkaReader& reader = **opened;
+  const auto opened = TAKE(open_reader(environment.kafka, query));
+  KafkaReader& reader = *opened;
   UndoneList undone(environment.kafka, query);
   TRY(undone.read_on(reader.handle(), stop));
   std::uint64_t generation = 0, outages = 0;

@@ -50,9 +50,8 @@ std::string select_kept(const Query& query, const ResultFilter& filter) {
 }  // namespace
 
 Status KeptResults::open(const Environment& environment) {
-  auto database = sqlite::Database::open(kept_path(environment, query_), {.busy_timeout_ms = 5'000});
-  if (!database) return database.error();
-  database_ = std::move(*database);
+  auto database = TAKE(sqlite::Database::open(kept_path(environment, query_), {.busy_timeout_ms = 5'000}));
+  database_ = std::move(database);
   const Status status = database_.execute(kept_schema);
   if (status) return Ok{};
   return Error{status.error().code,
@@ -60,12 +59,11 @@ Status KeptResults::open(const Environment& environment) {
 }
 
 Result<Positions> KeptResults::positions() {
-  auto rows = database_.prepare("SELECT topic, partition, next FROM positions");
-  if (!rows) return rows.error();
+  auto rows = TAKE(database_.prepare("SELECT topic, partition, next FROM positions"));
   Positions positions;
-  for (auto more = rows->step(); !more || *more; more = rows->step()) {
+  for (auto more = rows.step(); !more || *more; more = rows.step()) {
     if (!more) return more.error();
-    positions[{std::string(rows->text(0)), static_cast<std::int32_t>(rows->integer(1))}] = rows->integer(2);
+    positions[{std::string(rows.text(0)), static_cast<std::int32_t>(rows.integer(1))}] = rows.integer(2);
   }
   return positions;
 }
@@ -103,19 +101,17 @@ Status KeptResults::store(const std::vector<Output>& results, const Positions& p
 }
 
 Result<std::string> kept_results_json(const Environment& environment, const Query& query, const ResultFilter& filter) {
-  auto database =
-      sqlite::Database::open(kept_path(environment, query), {.access = sqlite::Access::read, .busy_timeout_ms = 2'000});
-  if (!database) return database.error();
-  auto rows = database->prepare(select_kept(query, filter));
-  if (!rows) return rows.error();
-  rows->bind(1, filter.since).bind(2, filter.until);
-  if (filter.key) rows->bind(3, *filter.key);
+  auto database = TAKE(sqlite::Database::open(kept_path(environment, query),
+                                              {.access = sqlite::Access::read, .busy_timeout_ms = 2'000}));
+  auto rows = TAKE(database.prepare(select_kept(query, filter)));
+  rows.bind(1, filter.since).bind(2, filter.until);
+  if (filter.key) rows.bind(3, *filter.key);
   std::deque<std::string> found;
-  auto more = rows->step();
+  auto more = rows.step();
   for (std::size_t bytes = 0; more && *more && std::ssize(found) < filter.limit && bytes < answer_bytes_max;
-       more = rows->step())
-    bytes += found.emplace_front(flat_json({std::string(rows->text(0)), std::string(rows->text(1)), rows->integer(2)}))
-                 .size();
+       more = rows.step())
+    bytes +=
+        found.emplace_front(flat_json({std::string(rows.text(0)), std::string(rows.text(1)), rows.integer(2)})).size();
   if (!more) return more.error();
   return fmt::format("{{\"results\":[{}],\"more\":{}}}\n", fmt::join(found, ",\n"), *more);
 }

@@ -58,18 +58,16 @@ Status QueryJob::run(const std::atomic<bool>& stop) {
   TRY(check_select(query_, environment_.data, stop));  // an instance that cannot run the query must not be given it
   TRY(wait_for_topics(stop));
   if (stop) return Ok{};
-  const auto member = join();
-  if (!member) return member.error();
-  Status status = follow(**member, stop);
+  const auto member = TAKE(join());
+  Status status = follow(*member, stop);
   run_tasks({});
   return status;
 }
 
 // A topic appears with the first event of its stream, which may take long.
 Status QueryJob::wait_for_topics(const std::atomic<bool>& stop) {
-  const auto reader = open_reader(environment_.kafka, query_);
-  if (!reader) return reader.error();
-  for (Status found = look_at_topics(**reader); !found && !stop; found = look_at_topics(**reader)) {
+  const auto reader = TAKE(open_reader(environment_.kafka, query_));
+  for (Status found = look_at_topics(*reader); !found && !stop; found = look_at_topics(*reader)) {
     job_.set_state("waiting", found.error().what);
     worker::wait_for(seconds(1), stop);
   }
@@ -112,10 +110,9 @@ Status QueryJob::follow(KafkaReader& member, const std::atomic<bool>& stop) {
 
 // Stops the tasks if partitions were added; they start again with all of them.
 Status QueryJob::look_at_topics(KafkaReader& reader) {
-  const auto inputs = input_partitions(reader, query_);
-  if (!inputs) return inputs.error();
+  const auto inputs = TAKE(input_partitions(reader, query_));
   for (const Source& source : query_.sources)
-    if (query_.split && count_partitions(*inputs, source) != count_partitions(*inputs, query_.sources.front()))
+    if (query_.split && count_partitions(inputs, source) != count_partitions(inputs, query_.sources.front()))
       return Error{Code::invalid, query_.path + ": split = true needs input topics with equal numbers of partitions"};
   std::size_t table_partitions = 0;
   for (const TableSpec& table : query_.tables) {
@@ -125,8 +122,8 @@ Status QueryJob::look_at_topics(KafkaReader& reader) {
     if (!places) return places.error();
     table_partitions += places->size();
   }
-  if (*inputs != inputs_ || table_partitions != table_partitions_) run_tasks({});
-  inputs_ = *inputs;
+  if (inputs != inputs_ || table_partitions != table_partitions_) run_tasks({});
+  inputs_ = inputs;
   table_partitions_ = table_partitions;
   return Ok{};
 }

@@ -52,18 +52,16 @@ Status reload_service(const config::Endpoint& admin) {
   const char* const variable = std::getenv("MAINPID");
   const auto process = config::parse_integer(variable == nullptr ? "" : variable);
   if (!process || *process < 1) return Error{Code::invalid, "expected the service's process id in MAINPID"};
-  const auto before = ask_service(admin);
-  TRY(before);
+  const auto before = TAKE(ask_service(admin));
   if (::kill(static_cast<pid_t>(*process), SIGHUP) != 0) return Error{Code::io, "cannot signal the service"};
   const std::atomic<bool> uninterrupted{false};
   const Instant give_up = io::boottime_now() + reload_timeout;
   for (Instant settled = io::boottime_now() + reload_settling;; worker::wait_for(milliseconds(250), uninterrupted)) {
-    const auto now = ask_service(admin);
-    TRY(now);
-    const bool is_busy = now->reloads == before->reloads || now->is_starting;
+    const auto now = TAKE(ask_service(admin));
+    const bool is_busy = now.reloads == before.reloads || now.is_starting;
     if (is_busy) settled = io::boottime_now() + reload_settling;
     if (io::boottime_now() < std::min(settled, give_up)) continue;
-    if (!now->faults.empty()) return Error{Code::invalid, fmt::format("{}", fmt::join(now->faults, "\n"))};
+    if (!now.faults.empty()) return Error{Code::invalid, fmt::format("{}", fmt::join(now.faults, "\n"))};
     if (is_busy) return Error{Code::timeout, "some queries are still starting; see `edgelog flow`"};
     return Ok{};
   }

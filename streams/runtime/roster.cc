@@ -57,9 +57,8 @@ std::shared_ptr<const Links> Roster::links() const {
 
 // A query is forgotten only once its own group answers without offsets, since a list may lack a broker's groups.
 Status Roster::survey(const Links& files, const std::atomic<bool>& stop) {
-  const auto listed = groups_.queries();
-  if (!listed) return listed.error();
-  std::set<std::string> names(listed->begin(), listed->end());
+  const auto listed = TAKE(groups_.queries());
+  std::set<std::string> names(listed.begin(), listed.end());
   for (const auto& [name, query] : logged_) names.insert(name);
   for (const std::string& name : names) {
     if (stop || files.knows(name) || !is_name(name, "_-")) continue;

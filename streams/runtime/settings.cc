@@ -33,24 +33,22 @@ config::Program streams_program() {
 Status check_query(const Result<Query>& query) {
   if (!query) return query.error();
   const std::atomic<bool> uninterrupted{false};
-  const auto select = open_select(*query, "", uninterrupted);
-  if (!select) return select.error();
-  if (!(*select)->doubt().empty()) fmt::print(stderr, "edgelog-streams: warning: {}\n", (*select)->doubt());
+  const auto select = TAKE(open_select(*query, "", uninterrupted));
+  if (!select->doubt().empty()) fmt::print(stderr, "edgelog-streams: warning: {}\n", select->doubt());
   return Ok{};
 }
 
 // Adds an error for each topic that a query reads, that no query writes, and that the log lacks.
 Status check_topics(const std::vector<Result<Query>>& queries, KafkaSettings kafka, std::vector<std::string>& errors) {
   kafka.request_ms = 3'000;
-  const auto reader = KafkaReader::open_alone(kafka);
-  if (!reader) return reader.error();
+  const auto reader = TAKE(KafkaReader::open_alone(kafka));
   for (const Result<Query>& query : queries) {
     std::vector<std::string> topics = query->topics();
     for (const TableSpec& table : query->tables) topics.push_back(table.topic);
     for (const std::string& topic : topics) {
       if (topic.empty() || std::ranges::any_of(queries, [&](const auto& other) { return other->to == topic; }))
         continue;
-      const auto found = (*reader)->partitions(topic);
+      const auto found = reader->partitions(topic);
       if (!found && found.error().code != Code::not_found) return found.error();
       if (!found)
         errors.push_back(

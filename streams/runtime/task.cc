@@ -46,12 +46,10 @@ Status Task::open_tables() {
 
 Status Task::open() {
   const Environment& environment = task_.environment;
-  auto select = open_select(query_, environment.data, stop_);
-  if (!select) return select.error();
-  select_ = std::move(*select);
-  auto reader = open_reader(environment.kafka, query_);
-  if (!reader) return reader.error();
-  reader_ = std::move(*reader);
+  auto select = TAKE(open_select(query_, environment.data, stop_));
+  select_ = std::move(select);
+  auto reader = TAKE(open_reader(environment.kafka, query_));
+  reader_ = std::move(reader);
   TRY(open_tables());
 
   TRY(publisher_.emplace(task_, *reader_, select_->uses_previous()).open(stop_));
@@ -61,15 +59,13 @@ Status Task::open() {
   }
   progress_.guarantee = publisher_->exactly_once() ? "exactly once" : "at least once";
   evaluator_.emplace(query_, *select_).use_batches();
-  const auto stored = publisher_->committed();
-  if (!stored) return stored.error();
+  const auto stored = TAKE(publisher_->committed());
   LakeStart lake(task_, *reader_, lake_);
-  const auto checkpoints = resume(task_, *reader_, *stored, *select_, publisher_->input_ids(), publisher_->marks(),
-                                  lake, undone_, evaluator_->outbox(), stop_);
-  if (!checkpoints) return checkpoints.error();
-  doubts_.emplace(*evaluator_, *checkpoints, stored->empty() && query_.start_latest ? io::wall_now().value() : no_time);
-  TRY(start_engine(*checkpoints, lake, stored->empty() && checkpoints->front().undone < 0));
-  TRY(start_replays(*checkpoints, stored->empty()));
+  const auto checkpoints = TAKE(resume(task_, *reader_, stored, *select_, publisher_->input_ids(), publisher_->marks(),
+                                       lake, undone_, evaluator_->outbox(), stop_));
+  doubts_.emplace(*evaluator_, checkpoints, stored.empty() && query_.start_latest ? io::wall_now().value() : no_time);
+  TRY(start_engine(checkpoints, lake, stored.empty() && checkpoints.front().undone < 0));
+  TRY(start_replays(checkpoints, stored.empty()));
   is_read_ = environment.links()->is_read(query_.name);
   return commit();  // fixes the place that start = "latest" means
 }
@@ -89,11 +85,10 @@ Status Task::start_engine(const std::vector<Checkpoint>& checkpoints, LakeStart&
   engine_->read_in_passes(backlog_);
   if (changes_->is_working()) engine_->mute_previews();
   if (query_.early > 0) TRY(read_early_results());
-  auto restored = lake.restore(*engine_, *changes_, stop_);
-  TRY(restored);
+  auto restored = TAKE(lake.restore(*engine_, *changes_, stop_));
   upstream_.emplace(task_, *reader_, checkpoints);
   feed_.emplace(task_, *reader_, *engine_, *upstream_, *changes_, !query_.windows && select_->uses_previous());
-  feed_->skip_repeats_of(std::move(*restored));
+  feed_->skip_repeats_of(std::move(restored));
   publisher_->replay() = Replay(checkpoints, static_cast<bool>(query_.windows));
   TRY(publisher_->lineage().resume(checkpoints));
   feed_->follow(
@@ -105,39 +100,34 @@ Status Task::start_engine(const std::vector<Checkpoint>& checkpoints, LakeStart&
 
 // Open windows have results already, and only what differs from them may be written.
 Status Task::read_early_results() {
-  const auto places = reader_->partitions(query_.to);
-  if (!places) return places.error();
-  auto scan = Scan::since(*reader_, *places, engine_->open());
-  if (!scan) return scan.error();
+  const auto places = TAKE(reader_->partitions(query_.to));
+  auto scan = TAKE(Scan::since(*reader_, places, engine_->open()));
   const auto take = [&](const Record& record) -> Status {
     if (reader_->header(record, task_header) != task_.name()) return Ok{};
     Output result = result_of(*reader_, record);
     result.is_erased = undone_.hides(*reader_, record);
     return engine_->take_written(result);
   };
-  return scan->finish(take, stop_);
+  return scan.finish(take, stop_);
 }
 
 Status Task::recall_relayed(Millis window) {
   Relay& relay = evaluator_->relay();
   if (relay.knows(window) || select_->uses_previous()) return Ok{};
   TRY(commit());
-  const auto reader = open_reader(task_.environment.kafka, query_);
-  if (!reader) return reader.error();
-  const auto places = (*reader)->partitions(query_.to);
-  if (!places) return places.error();
-  auto scan = Scan::since(**reader, *places, window - source_timestamp_step);
-  if (!scan) return scan.error();
+  const auto reader = TAKE(open_reader(task_.environment.kafka, query_));
+  const auto places = TAKE(reader->partitions(query_.to));
+  auto scan = TAKE(Scan::since(*reader, places, window - source_timestamp_step));
   relay.begin_recall(window);
   const auto take = [&](const Record& record) -> Status {
-    auto result = read_source_header((*reader)->header(record, source_header));
+    auto result = read_source_header(reader->header(record, source_header));
     if (!result) return Ok{};
     result->key = record.key.value_or("");
     result->value = record.value.value_or("");
     relay.recall(*result);
     return Ok{};
   };
-  return scan->finish(take, stop_);
+  return scan.finish(take, stop_);
 }
 
 Status Task::run(const Report& report) {
@@ -235,11 +225,10 @@ Status Task::compute_windows() {
 Status Task::preview_windows() {
   const Instant begin = io::boottime_now();
   if (query_.early == 0 || windows_due_ || !feed_->has_caught_up() || begin < next_preview_) return Ok{};
-  const auto computed = engine_->preview_next();
-  if (!computed) return computed.error();
+  const auto computed = TAKE(engine_->preview_next());
   const Instant end = io::boottime_now();
   preview_time_ = Duration{preview_time_.value() + (end - begin).value()};
-  if (*computed) return Ok{};
+  if (computed) return Ok{};
   const Duration pause{9 * std::exchange(preview_time_, {}).value()};
   next_preview_ = end + std::max(milliseconds(query_.early), pause);
   return Ok{};
@@ -247,9 +236,8 @@ Status Task::preview_windows() {
 
 Status Task::check_retention() {
   if (io::boottime_now() < next_retention_check_ || !feed_->problem().empty()) return Ok{};
-  auto problem = too_short_retention(*reader_, task_, select_->uses_previous() ? nullptr : &lake_);
-  if (!problem) return problem.error();
-  retention_problem_ = std::move(*problem);
+  auto problem = TAKE(too_short_retention(*reader_, task_, select_->uses_previous() ? nullptr : &lake_));
+  retention_problem_ = std::move(problem);
   next_retention_check_ =
       io::boottime_now() + (retention_problem_.empty() ? retention_interval : retention_interval_in_problem);
   return Ok{};

@@ -48,23 +48,21 @@ Status TaskJob::run(const std::atomic<bool>& stop) {
 Status TaskJob::wait_for_tables(const std::atomic<bool>& stop) {
   FirstCopies copies(task_);
   for (; !stop; worker::wait_for(milliseconds(500), stop)) {
-    const auto reason = copies.reason_to_wait(stop);
-    TRY(reason);
-    if (reason->empty()) return Ok{};
-    job_.set_state("waiting", *reason);
+    const auto reason = TAKE(copies.reason_to_wait(stop));
+    if (reason.empty()) return Ok{};
+    job_.set_state("waiting", reason);
   }
   return Error{Code::closed, "stopped"};
 }
 
 Status TaskJob::run_once(const std::atomic<bool>& stop, bool& worked) {
-  const auto settled = settle_defaults(task_, stop);
-  TRY(settled);
+  const auto settled = TAKE(settle_defaults(task_, stop));
   TRY(wait_for_tables(stop));
-  progress_.grid = settled->query.grid;
-  const Assignment assignment{task_.environment, settled->query, task_.partition, task_.inputs, task_.topic_partitions};
+  progress_.grid = settled.query.grid;
+  const Assignment assignment{task_.environment, settled.query, task_.partition, task_.inputs, task_.topic_partitions};
   Task task(assignment, backlog_, totals_, progress_, stop);
   Status status = task.run([&](const std::string& problem) {
-    if (progress_.warning.empty()) progress_.warning = settled->warning;
+    if (progress_.warning.empty()) progress_.warning = settled.warning;
     shown_.store(progress_);
     // After a failure, a mere restart is no reason to look healthy.
     if (!problem.empty())

@@ -9,15 +9,13 @@ namespace edgelog::streams {
 namespace {
 
 Result<ops::Topic> described_topic(const KafkaSettings& kafka, const std::string& topic) {
-  const auto login = ops::worker_login(kafka.brokers, kafka.properties, milliseconds(kafka.request_ms));
-  TRY(login);
-  ops::Cluster cluster(*login);
+  const auto login = TAKE(ops::worker_login(kafka.brokers, kafka.properties, milliseconds(kafka.request_ms)));
+  ops::Cluster cluster(login);
   TRY(cluster.refresh(topic));
   auto found = cluster.topic(topic);
   TRY(found);
-  const auto undeletion = ops::undeletion_of(cluster, topic);
-  if (!undeletion) return undeletion.error();
-  if (!undeletion->previous_ids.empty()) found->id = undeletion->previous_ids.front();
+  const auto undeletion = TAKE(ops::undeletion_of(cluster, topic));
+  if (!undeletion.previous_ids.empty()) found->id = undeletion.previous_ids.front();
   return found;
 }
 

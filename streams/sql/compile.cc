@@ -252,9 +252,8 @@ Status use_rewritten(sqlite::Database& database, Draft& draft, Compiled& compile
     return Ok{};
   }
   for (const std::string& sql : draft.joined_expressions) {
-    auto values = database.prepare(sql);
-    if (!values) return values.error();
-    compiled.joined_expressions.push_back(std::move(*values));
+    auto values = TAKE(database.prepare(sql));
+    compiled.joined_expressions.push_back(std::move(values));
   }
   compiled.statement = std::move(*statement);
   compiled.reads_clock = draft.reads_clock;

@@ -117,10 +117,9 @@ class BareColumns {
   }
 
   Status settle(const Expression& bare, const Wrapping& outer) {
-    const auto wrapping = choose_row(bare, *bare.item, *bare.column);
-    if (!wrapping) return wrapping.error();
-    if (!wrapping->before.empty())
-      draft_.wrap_column(bare, outer.before + wrapping->before, wrapping->after + outer.after);
+    const auto wrapping = TAKE(choose_row(bare, *bare.item, *bare.column));
+    if (!wrapping.before.empty())
+      draft_.wrap_column(bare, outer.before + wrapping.before, wrapping.after + outer.after);
     return Ok{};
   }
 
@@ -130,10 +129,9 @@ class BareColumns {
       const Column* const wanted = column;
       const bool grouped =
           std::ranges::any_of(core_.group, [&](const Expression& term) { return plain(term).column == wanted; });
-      const auto wrapping = grouped ? Wrapping{} : choose_row(star, *item, *column);
-      if (!wrapping) return wrapping.error();
-      list += fmt::format("{}{}{}{} AS {}", list.empty() ? "" : ", ", wrapping->before, qualified(*item, column->name),
-                          wrapping->after, sqlite::identifier(column->name));
+      const auto wrapping = TAKE(grouped ? Wrapping{} : choose_row(star, *item, *column));
+      list += fmt::format("{}{}{}{} AS {}", list.empty() ? "" : ", ", wrapping.before, qualified(*item, column->name),
+                          wrapping.after, sqlite::identifier(column->name));
     }
     draft_.replace(star, list);
     return Ok{};

@@ -139,12 +139,10 @@ void add_instant_functions(sqlite::Database& database, const Query& query) {
 }
 
 Status ZonedDates::replace_functions_of(sqlite::Database& database) {
-  auto plain = sqlite::Database::open(":memory:");
-  if (!plain) return plain.error();
-  plain_ = std::move(*plain);
-  auto statement = plain_.prepare("SELECT strftime(?, ?, ?)");
-  if (!statement) return statement.error();
-  strftime_ = std::move(*statement);
+  auto plain = TAKE(sqlite::Database::open(":memory:"));
+  plain_ = std::move(plain);
+  auto statement = TAKE(plain_.prepare("SELECT strftime(?, ?, ?)"));
+  strftime_ = std::move(statement);
   add_function(database, "date", -1, call_zoned_part<0, 10>, this);
   add_function(database, "time", -1, call_zoned_part<11, 8>, this);
   add_function(database, "datetime", -1, call_zoned_datetime, this);

@@ -79,15 +79,14 @@ Result<bool> RowIndex::add_entries(const Rows& rows, std::size_t bytes_max) {
   std::string buffer;
   for (const KeyedRows::Group* group : rows.keyed.all()) {
     for (std::uint32_t chunk = 0, row = 0; chunk < group->cells.chunks(); ++chunk) {
-      const auto bytes = group->cells.chunk(chunk, buffer);
-      if (!bytes) return bytes.error();
-      for (std::string_view rest = *bytes; !rest.empty();) {
+      const auto bytes = TAKE(group->cells.chunk(chunk, buffer));
+      for (std::string_view rest = bytes; !rest.empty();) {
         const std::size_t before = rest.size();
         for (Cell& cell : cells) cell = take_cell(rest);
         const auto hash = hash_of_row(columns_, rows, group->key, cells);
         if (!hash) return false;
         entries_.push_back(
-            {*hash, narrow(group->rank), ++row, chunk, narrow(bytes->size() - before), narrow(before - rest.size())});
+            {*hash, narrow(group->rank), ++row, chunk, narrow(bytes.size() - before), narrow(before - rest.size())});
       }
       if (entries_.size() * sizeof(Entry) > bytes_max) return Error{Code::full, "an index is too large"};
     }

@@ -26,9 +26,8 @@ Result<std::unique_ptr<Select>> Select::open(const Query& query, const std::stri
 }
 
 Status Select::set_up(const std::string& directory) {
-  auto database = sqlite::Database::open(":memory:", {.vfs = files_.vfs()});
-  if (!database) return database.error();
-  database_ = std::move(*database);
+  auto database = TAKE(sqlite::Database::open(":memory:", {.vfs = files_.vfs()}));
+  database_ = std::move(database);
   // By default, SQLite takes a misspelled "name" for the text 'name'.
   sqlite3_db_config(database_.handle(), SQLITE_DBCONFIG_DQS_DML, 0, nullptr);
   sqlite3_limit(database_.handle(), SQLITE_LIMIT_LENGTH, value_bytes_max);
@@ -112,31 +111,27 @@ Status Select::prepare_with_event_columns() {
     Status status = prepare(complaint);
     const auto column = status ? std::nullopt : missing_event_column(complaint);
     if (!column) return status;
-    const auto added = add_event_column(*column);
-    if (!added) return added.error();
-    if (!*added) return status;
+    const auto added = TAKE(add_event_column(*column));
+    if (!added) return status;
   }
 }
 
 Result<bool> Select::add_event_column(EventColumn column) {
   bool any = false;
   for (SourceTable& source : sources_) {
-    const auto added = source.add(database_, column);
-    if (!added) return added.error();
-    any |= *added;
+    const auto added = TAKE(source.add(database_, column));
+    any |= added;
   }
   if (any && is_time(column)) TRY(use_zone());
   return any;
 }
 
 Status Select::prepare(std::string& complaint) {
-  auto compiled = compile(database_, query_, complaint);
-  if (!compiled) return compiled.error();
-  compiled_ = std::move(*compiled);
+  auto compiled = TAKE(compile(database_, query_, complaint));
+  compiled_ = std::move(compiled);
   for (SourceTable& source : sources_) source.joined_expressions = compiled_.joined_expressions;
-  auto encoder = Encoder::of(compiled_.results, query_);
-  if (!encoder) return encoder.error();
-  encoder_ = std::move(*encoder);
+  auto encoder = TAKE(Encoder::of(compiled_.results, query_));
+  encoder_ = std::move(encoder);
   if (uses_previous() && !encoder_.has_key())
     return query_.sql_error(Code::invalid, "previous() needs a result column named key");
   previous_.fields = encoder_.fields();

@@ -84,10 +84,9 @@ Status Table::create(const std::vector<std::string>& columns, bool keyed) {
       keyed ? fmt::format(", PRIMARY KEY ({})) WITHOUT ROWID", identifier(loaded_.key_column)) : ")";
   TRY(database_.execute(
       fmt::format("DROP TABLE IF EXISTS {0}; CREATE TABLE {0} ({1}{2}", name, fmt::join(columns, ", "), end)));
-  auto statement = database_.prepare(
-      fmt::format("INSERT INTO {} VALUES ({})", name, fmt::join(std::string(columns.size(), '?'), ",")));
-  if (!statement) return statement.error();
-  insert_ = std::move(*statement);
+  auto statement = TAKE(database_.prepare(
+      fmt::format("INSERT INTO {} VALUES ({})", name, fmt::join(std::string(columns.size(), '?'), ","))));
+  insert_ = std::move(statement);
   return Ok{};
 }
 
@@ -116,10 +115,9 @@ Status Table::insert(std::string_view cells) {
 }
 
 Status Table::load_sqlite() {
-  auto file = open_table_file(spec_.file);
-  if (!file) return file.error();
-  file_.emplace(std::move(file->database));
-  unlocked_ = file->unlocked;
+  auto file = TAKE(open_table_file(spec_.file));
+  file_.emplace(std::move(file.database));
+  unlocked_ = file.unlocked;
   version_.back() = file_version().back();
   TRY(file_->execute("BEGIN"));  // both passes see the same rows
   TRY(copy_rows());
@@ -135,10 +133,9 @@ Status Table::copy_rows() {
                  fmt::format(R"({}: {}; for a table of another name write {{ file = "...", table = "NAME" }})",
                              spec_.file, sqlite3_errmsg(file_->handle()))};
   const int count = sqlite3_column_count(rows->handle());
-  const auto columns = columns_for_copy(*rows);
-  if (!columns) return columns.error();
+  const auto columns = TAKE(columns_for_copy(*rows));
   loaded_.key_column.clear();
-  TRY(create(*columns, false));
+  TRY(create(columns, false));
   for (auto more = rows->step(); !more || *more; more = rows->step()) {
     if (!more) return more.error();
     for (int i = 0; i < count; ++i)
@@ -153,9 +150,9 @@ Status Table::load_topic() {
   std::vector<Field> fields{{"key"}};
   fields.insert(fields.end(), spec_.fields.begin(), spec_.fields.end());
   TRY(create_keyed(fields));
-  auto statement = database_.prepare(fmt::format("DELETE FROM {} WHERE key = CAST(? AS TEXT)", identifier(spec_.name)));
-  if (!statement) return statement.error();
-  erase_ = std::move(*statement);
+  auto statement =
+      TAKE(database_.prepare(fmt::format("DELETE FROM {} WHERE key = CAST(? AS TEXT)", identifier(spec_.name))));
+  erase_ = std::move(statement);
   return Ok{};
 }
 
@@ -188,9 +185,8 @@ Status Table::index(const Compiled& select) {
       TRY(located(database_.execute(fmt::format("CREATE INDEX IF NOT EXISTS {} ON {} (comparable({}))",
                                                 identifier(fmt::format("{} by number in {}", table, column)),
                                                 identifier(table), identifier(column)))));
-  const auto is_done = needs_only_key(select);
-  TRY(is_done);
-  if (*is_done) return Ok{};
+  const auto is_done = TAKE(needs_only_key(select));
+  if (is_done) return Ok{};
   for (const auto& [table, column] : select.reads) {
     if (table != spec_.name || column.empty() || column == loaded_.key_column || column == "ROWID") continue;
     const std::string sql = fmt::format("CREATE INDEX IF NOT EXISTS {} ON {} ({})", identifier(table + " by " + column),

@@ -60,9 +60,8 @@ std::int64_t wal_bytes(const std::string& path) {
 }
 
 Result<TableFile> open_table_file(const std::string& path) {
-  auto file = sqlite::Database::open(path, {.access = sqlite::Access::read, .busy_timeout_ms = 5'000});
-  if (!file) return file.error();
-  if (!lacks_wal_files(*file)) return TableFile{std::move(*file)};
+  auto file = TAKE(sqlite::Database::open(path, {.access = sqlite::Access::read, .busy_timeout_ms = 5'000}));
+  if (!lacks_wal_files(file)) return TableFile{std::move(file)};
   if (wal_bytes(path) > 0)
     return Error{Code::io,
                  fmt::format("{0} is in WAL mode, and this user can neither read nor create its files -wal and -shm; "
@@ -70,9 +69,8 @@ Result<TableFile> open_table_file(const std::string& path) {
                              path)};
   std::string address = "file:";
   for (const char byte : path) address += fmt::format("%{:02x}", static_cast<unsigned char>(byte));
-  auto unlocked = sqlite::Database::open(address + "?immutable=1", {.access = sqlite::Access::read});
-  if (!unlocked) return unlocked.error();
-  return TableFile{std::move(*unlocked), true};
+  auto unlocked = TAKE(sqlite::Database::open(address + "?immutable=1", {.access = sqlite::Access::read}));
+  return TableFile{std::move(unlocked), true};
 }
 
 Result<std::vector<std::string>> columns_for_copy(sqlite::Statement& rows) {
@@ -83,7 +81,7 @@ Result<std::vector<std::string>> columns_for_copy(sqlite::Statement& rows) {
   }
   for (auto more = rows.step(); !more || *more; more = rows.step()) {
     if (!more) return more.error();
-    for (int i = 0; std::string & type : types)
+    for (int i = 0; std::string& type : types)
       if (would_convert(type, sqlite3_column_value(rows.handle(), i++))) type.clear();
   }
   rows.reset();

@@ -26,12 +26,12 @@ std::string chain_directory() { return std::filesystem::temp_directory_path(); }
 
 Result<std::list<Query>> checked_queries(const std::string& directory, const std::string& zone) {
   std::error_code ignored;
-  const auto files = std::filesystem::exists(directory, ignored) ? query_files(directory) : std::vector<std::string>();
-  TRY(files);
+  const auto files =
+      TAKE(std::filesystem::exists(directory, ignored) ? query_files(directory) : std::vector<std::string>());
   Links links;
   std::list<Query> queries;
   std::vector<std::string> errors;
-  for (Result<Query>& query : read_queries(*files, {}, links)) {
+  for (Result<Query>& query : read_queries(files, {}, links)) {
     if (!query)
       errors.push_back(query.error().what);
     else if (!zone.empty() && query->lacks_zone() && !query->set_zone(zone))
@@ -55,10 +55,9 @@ std::vector<std::string> inputs_of(const Query& query) {
 }
 
 Status run_link(const Query& query, Topics& topics) {
-  const auto select = open_select(query, chain_directory(), chain_stop);
-  TRY(select);
+  const auto select = TAKE(open_select(query, chain_directory(), chain_stop));
   std::vector<LineRecord>& results = topics[query.to];
-  Trial trial(query, **select, chain_directory(), [&](const Output& result) -> Status {
+  Trial trial(query, *select, chain_directory(), [&](const Output& result) -> Status {
     if (results.size() == chain_records_max) return Error{Code::full, query.path + ": more than 1,000,000 results"};
     results.push_back({.topic = query.to,
                        .offset = std::ssize(results),
@@ -126,15 +125,13 @@ Result<bool> meets_expectations(const std::string& directory, Topics& topics) {
 
 Result<bool> chain(int argc, const char* const* argv) {
   if (argc < 3 || argc > 4) return Error{Code::invalid, "expected: edgelog-streams chain QUERIES ZONE [EXPECTED]"};
-  auto queries = checked_queries(argv[1], argv[2]);
-  TRY(queries);
-  auto topics = read_topics();
-  TRY(topics);
-  TRY(run_chain(std::move(*queries), *topics));
-  for (const auto& [topic, records] : *topics)
+  auto queries = TAKE(checked_queries(argv[1], argv[2]));
+  auto topics = TAKE(read_topics());
+  TRY(run_chain(std::move(queries), topics));
+  for (const auto& [topic, records] : topics)
     for (const LineRecord& record : records)
       fmt::print("{{\"topic\":{},\"row\":{}}}\n", json::quoted(topic), flat_json(output_of(record)));
-  return argc == 4 ? meets_expectations(argv[3], *topics) : true;
+  return argc == 4 ? meets_expectations(argv[3], topics) : true;
 }
 
 }  // namespace

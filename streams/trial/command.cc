@@ -65,26 +65,23 @@ Status fill_tables(const TrialOptions& options, const Query& query, Select& sele
 }
 
 Status feed_from_log(const TrialOptions& options, const Query& query, Select& select, Trial& trial) {
-  const auto reader = open_reader(options.kafka, query);
-  if (!reader) return reader.error();
+  const auto reader = TAKE(open_reader(options.kafka, query));
   UndoneList undone(options.kafka, query);
-  TRY(undone.read_on((*reader)->handle(), trial_stop));
+  TRY(undone.read_on(reader->handle(), trial_stop));
   TRY(fill_tables(options, query, select, undone));
   Millis since = io::wall_now().value() - to_millis(options.last);
   if (query.windows) since = query.windows.pane_of(since);
-  const auto places = input_partitions(**reader, query);
-  if (!places) return places.error();
+  const auto places = TAKE(input_partitions(*reader, query));
   Millis needed = since;
   if (query.windows)
     for (const std::string& topic : query.topics()) needed = std::min(needed, needed_from(query, topic, since));
-  auto scan = Scan::since(**reader, *places, needed);
-  if (!scan) return scan.error();
+  auto scan = TAKE(Scan::since(*reader, places, needed));
   trial.start_at(since);
   const auto take = [&](const Record& record) {
-    const bool is_skipped = text::is_history(**reader, record) || undone.hides(**reader, record);
-    return is_skipped ? Ok{} : trial.take(event_of(query, **reader, record));
+    const bool is_skipped = text::is_history(*reader, record) || undone.hides(*reader, record);
+    return is_skipped ? Ok{} : trial.take(event_of(query, *reader, record));
   };
-  return scan->finish(take, trial_stop);
+  return scan.finish(take, trial_stop);
 }
 
 Status feed_from_input(Trial& trial) {

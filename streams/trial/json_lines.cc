@@ -12,9 +12,8 @@
 namespace edgelog::streams {
 
 Status JsonLines::open() {
-  auto database = sqlite::Database::open(":memory:");
-  if (!database) return database.error();
-  database_ = std::move(*database);
+  auto database = TAKE(sqlite::Database::open(":memory:"));
+  database_ = std::move(database);
   auto members = database_.prepare("SELECT key, value FROM json_each(?)");
   auto leaves = database_.prepare(
       "SELECT group_concat(fullkey || '=' || quote(iif(type = 'real' AND atom = round(atom), CAST(atom AS INTEGER), "
@@ -27,10 +26,9 @@ Status JsonLines::open() {
 }
 
 Status JsonLines::read(const std::string& path, const std::function<Status(const LineRecord&)>& take) {
-  auto lines = csv::LineReader::open(path);
-  if (!lines) return lines.error();
+  auto lines = TAKE(csv::LineReader::open(path));
   text::Line line;
-  for (auto more = lines->next(line); !more || *more; more = lines->next(line)) {
+  for (auto more = lines.next(line); !more || *more; more = lines.next(line)) {
     if (!more) return more.error();
     if (text::trim(line.text).empty()) continue;
     const auto record = parse(line.text, static_cast<std::int64_t>(line.number));

@@ -17,9 +17,8 @@ class PartitionReplay {
   Result<bool> advance() {
     while (rest_.empty()) {
       if (chunk_ == bucket_.chunks()) return false;
-      const auto chunk = bucket_.chunk(chunk_++, buffer_);
-      if (!chunk) return chunk.error();
-      rest_ = *chunk;
+      const auto chunk = TAKE(bucket_.chunk(chunk_++, buffer_));
+      rest_ = chunk;
     }
     event_ = unpack<Event>(rest_);
     event_.key = unpack_text(rest_);
@@ -56,9 +55,8 @@ Status Recording::replay(const std::function<Status(const Event&)>& take) const 
   std::priority_queue<Head, std::vector<Head>, std::greater<>> heads;
   std::deque<PartitionReplay> replays;
   const auto advance = [&](std::size_t index) -> Status {
-    const auto more = replays[index].advance();
-    if (!more) return more.error();
-    if (*more) heads.emplace(replays[index].event().time, index);
+    const auto more = TAKE(replays[index].advance());
+    if (more) heads.emplace(replays[index].event().time, index);
     return Ok{};
   };
   for (const auto& [place, bucket] : partitions_) {

@@ -93,10 +93,9 @@ Status Trial::evaluate(const Event& event) {
 Status Trial::take_row(const Event& event, const StoredRow& row, bool started) {
   if (!row.revision.retracted && !row.tombstone) note_fields(row);
   if (!query_.windows) return evaluator_.run_record(event, row.row);
-  const auto store = store_of(query_.split ? event.partition : 0);
-  if (!store) return store.error();
-  TRY((*store)->add(query_.windows.pane_of(event.time), row, started));
-  return (*store)->relieve();
+  const auto store = TAKE(store_of(query_.split ? event.partition : 0));
+  TRY(store->add(query_.windows.pane_of(event.time), row, started));
+  return store->relieve();
 }
 
 Result<WindowStore*> Trial::store_of(std::int32_t partition) {

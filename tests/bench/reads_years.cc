@@ -90,9 +90,8 @@ Status write_days(const Filling& filling, TopicTable& table) {
 Status fill(const Filling& filling) {
   const bucket::Settings store{filling.lake};
   if (!bucket::prepare(store)) return Error{Code::io, "cannot create " + filling.lake};
-  const auto opened = bucket::open(store);
-  if (!opened) return opened.error();
-  const auto table = TopicTable::open({opened->get(), "topics/" + filling.topic}, {}, fresh_uuid(),
+  const auto opened = TAKE(bucket::open(store));
+  const auto table = TopicTable::open({opened.get(), "topics/" + filling.topic}, {}, fresh_uuid(),
                                       WallMillis{filling.start_ms}, [] { return true; });
   return table ? write_days(filling, **table) : table.error();
 }

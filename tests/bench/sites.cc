@@ -376,15 +376,13 @@ class Sites {
 
 Status enrol_all(const std::string& folder) {
   for (std::string code; std::getline(std::cin, code);) {
-    const auto invitation = enrol::Invitation::from_code(code, enrol::Guest::site);
-    TRY(invitation);
+    const auto invitation = TAKE(enrol::Invitation::from_code(code, enrol::Guest::site));
     const enrol::Key key = enrol::Key::generate();
     const auto answer =
-        enrol::call(invitation->service, "/v1/enrol", {{"secret", invitation->secret}, {"key", key.public_pem()}});
-    TRY(answer);
-    const std::string name = enrol::Certificate::from_pem(answer->text("certificate")).value().name();
-    std::ofstream(fmt::format("{}/{}.pem", folder, name)) << answer->text("certificate") << key.private_pem();
-    if (!io::file_exists(folder + "/ca.pem")) TRY(io::replace_file(folder + "/ca.pem", answer->text("ca")));
+        TAKE(enrol::call(invitation.service, "/v1/enrol", {{"secret", invitation.secret}, {"key", key.public_pem()}}));
+    const std::string name = enrol::Certificate::from_pem(answer.text("certificate")).value().name();
+    std::ofstream(fmt::format("{}/{}.pem", folder, name)) << answer.text("certificate") << key.private_pem();
+    if (!io::file_exists(folder + "/ca.pem")) TRY(io::replace_file(folder + "/ca.pem", answer.text("ca")));
   }
   return Ok{};
 }

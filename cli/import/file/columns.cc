@@ -45,10 +45,9 @@ Status Columns::read_flags() {
   }
   conditions_ = tested.size();
   for (const std::string& given : options_.fields) {
-    auto rule = parse_field_rule(given);
-    TRY(rule);
-    unmet_.emplace(rule->column, "field");
-    rules_.push_back(std::move(*rule));
+    auto rule = TAKE(parse_field_rule(given));
+    unmet_.emplace(rule.column, "field");
+    rules_.push_back(std::move(rule));
   }
   for (const std::string& given : options_.drop) unmet_.emplace(given, "drop");
   for (const std::string& given : options_.text) unmet_.emplace(given, "text");

@@ -90,9 +90,8 @@ Status EventFile::note_fault(const Error& error) {
 }
 
 Status EventFile::pass(const Take& take, const Progress& progress, std::int64_t rows_max) {
-  auto rows = open_rows(options_, encoding_ ? &*encoding_ : nullptr);
-  TRY(rows);
-  rows_ = std::move(*rows);
+  auto rows = TAKE(open_rows(options_, encoding_ ? &*encoding_ : nullptr));
+  rows_ = std::move(rows);
   for (found_ = {}; found_.rows < rows_max; ++found_.rows) {
     const auto got = rows_->next();
     if (got && !*got) break;
@@ -136,9 +135,8 @@ Status EventFile::pass_until_settled(const Progress& progress) {
   // It ends, because each column learns each thing only once.
   for (bool is_whole = false;; is_whole = true) {
     TRY(pass({}, progress, is_whole ? INT64_MAX : first_rows));
-    const auto is_settled = settle(is_whole);
-    TRY(is_settled);
-    if (is_whole && *is_settled) break;
+    const auto is_settled = TAKE(settle(is_whole));
+    if (is_whole && is_settled) break;
   }
   if (options_.mean_power.empty()) return Ok{};
   TRY(columns_.check());

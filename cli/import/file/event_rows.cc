@@ -173,10 +173,9 @@ Status EventFile::give_event(const Take& take) {
 }
 
 Status EventFile::take_row(const Take& take) {
-  const auto is_wanted = sort_cells();
-  TRY(is_wanted);
-  if (*is_wanted) TRY(read_time());
-  if (!*is_wanted || moments_.before_ms < from_ms_ || moments_.before_ms >= to_ms_) {
+  const auto is_wanted = TAKE(sort_cells());
+  if (is_wanted) TRY(read_time());
+  if (!is_wanted || moments_.before_ms < from_ms_ || moments_.before_ms >= to_ms_) {
     ++found_.left_out;
     return Ok{};
   }

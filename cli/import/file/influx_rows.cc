@@ -41,9 +41,8 @@ class AnnotatedRows final : public LineRows {
     if (auto got = next_line(line); !got || !*got) return got;
     whole_ = line;
     for (bool open = csv::quote_is_open(line, dialect); open; open = csv::quote_is_open(line, dialect, true)) {
-      const auto more = next_line(line);
-      TRY(more);
-      if (!*more || whole_.size() > csv::line_bytes_max)
+      const auto more = TAKE(next_line(line));
+      if (!more || whole_.size() > csv::line_bytes_max)
         return Error{Code::corrupt, place() + ": a quote is not closed"};
       whole_.append(1, '\n').append(line);
     }

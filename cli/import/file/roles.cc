@@ -101,33 +101,32 @@ bool means_column(std::string_view given, std::string_view column) {
 }
 
 Result<Roles> find_roles(Rows& rows, const FileOptions& options) {
-  auto all = profile_columns(rows, options.path);
-  TRY(all);
+  auto all = TAKE(profile_columns(rows, options.path));
   Roles roles{options.time, options.device, options.name, options.wide, options.field_from};
-  for (std::string& column : roles.time) TRY(resolve(*all, "time", column));
-  for (std::string& column : roles.device) TRY(resolve(*all, "device", column));
-  if (roles.field_from.empty() && std::ranges::count(*all, "_field", &Profile::name) > 0) roles.field_from = "_field";
-  if (!roles.field_from.empty()) TRY(resolve(*all, "field-from", roles.field_from));
+  for (std::string& column : roles.time) TRY(resolve(all, "time", column));
+  for (std::string& column : roles.device) TRY(resolve(all, "device", column));
+  if (roles.field_from.empty() && std::ranges::count(all, "_field", &Profile::name) > 0) roles.field_from = "_field";
+  if (!roles.field_from.empty()) TRY(resolve(all, "field-from", roles.field_from));
   const auto is_reading = [](const Profile& one) {
     return means_column("state", one.name) || means_column("value", one.name);
   };
-  roles.has_one_reading = std::ranges::count_if(*all, is_reading) < 2;
-  if (roles.time.empty()) roles.time = guess_time(*all);
+  roles.has_one_reading = std::ranges::count_if(all, is_reading) < 2;
+  if (roles.time.empty()) roles.time = guess_time(all);
   if (roles.time.empty())
     return Error{Code::invalid,
                  fmt::format("{}: found no column with times such as 2026-03-01 08:30; name it with --time; {}",
-                             options.path, columns_text(*all))};
-  roles.time_forms = forms_of_time(*all, roles.time);
+                             options.path, columns_text(all))};
+  roles.time_forms = forms_of_time(all, roles.time);
   roles.is_utc = std::ranges::any_of(roles.time, is_utc_name);
-  for (const Profile& one : *all)
+  for (const Profile& one : all)
     if (one.kind() != TimeKind::none && one.kind() != TimeKind::number && !is_duration_name(one.name))
       roles.other_times.push_back(one.name);
   if (!roles.device.empty() || !roles.name.empty() || roles.wide) return roles;
-  std::erase_if(*all, [&](const Profile& one) {
+  std::erase_if(all, [&](const Profile& one) {
     return std::ranges::any_of(options.drop, [&](const auto& given) { return means_column(given, one.name); });
   });
-  if (!all->empty()) guess_devices(*all, rows.shape().has_header, roles);
-  if (options.rules == FileRules::present && std::ranges::any_of(*all, is_climate_name, &Profile::name))
+  if (!all.empty()) guess_devices(all, rows.shape().has_header, roles);
+  if (options.rules == FileRules::present && std::ranges::any_of(all, is_climate_name, &Profile::name))
     roles.wide = false;
   roles.is_named_by_file = roles.device.empty() && !roles.wide;
   if (roles.is_named_by_file) roles.name = stem_of(options.path);

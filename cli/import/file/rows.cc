@@ -82,13 +82,11 @@ bool is_line_protocol(std::string_view line) {
 }
 
 Result<std::string> find_format(const std::string& path, text::Encoding* encoding) {
-  auto reader = csv::LineReader::open(path, encoding);
-  TRY(reader);
+  auto reader = TAKE(csv::LineReader::open(path, encoding));
   text::Line read;
   for (std::size_t others = 0; read.number < csv::sample_lines && others < 3;) {
-    const auto got = reader->next(read);
-    TRY(got);
-    if (!*got) break;
+    const auto got = TAKE(reader.next(read));
+    if (!got) break;
     const std::string_view line = text::trim(read.text);
     if (line.starts_with("#datatype,") || line.starts_with(",result,table,")) return std::string("influx-csv");
     if (line.empty() || line.starts_with('#')) continue;
@@ -118,16 +116,14 @@ Result<bool> LineRows::next_line(std::string_view& line) {
 }
 
 Result<std::unique_ptr<Rows>> open_rows(const FileOptions& options, text::Encoding* encoding) {
-  const auto format = options.format.empty() ? find_format(options.path, encoding) : options.format;
-  TRY(format);
-  if (*format == "csv") return open_table(options, encoding);
-  auto reader = csv::LineReader::open(options.path, encoding);
-  TRY(reader);
-  if (*format == "influx-csv") return annotated_rows(options.path, std::move(*reader));
-  if (*format == "line-protocol") return line_protocol_rows(options.path, std::move(*reader));
-  if (*format == "json") return std::unique_ptr<Rows>(std::make_unique<JsonRows>(options.path, std::move(*reader)));
+  const auto format = TAKE(options.format.empty() ? find_format(options.path, encoding) : options.format);
+  if (format == "csv") return open_table(options, encoding);
+  auto reader = TAKE(csv::LineReader::open(options.path, encoding));
+  if (format == "influx-csv") return annotated_rows(options.path, std::move(reader));
+  if (format == "line-protocol") return line_protocol_rows(options.path, std::move(reader));
+  if (format == "json") return std::unique_ptr<Rows>(std::make_unique<JsonRows>(options.path, std::move(reader)));
   return Error{Code::invalid,
-               fmt::format(R"(--format: expected csv, influx-csv, line-protocol or json, got "{}")", *format)};
+               fmt::format(R"(--format: expected csv, influx-csv, line-protocol or json, got "{}")", format)};
 }
 
 }  // namespace edgelog::ops::importing

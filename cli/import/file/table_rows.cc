@@ -151,9 +151,8 @@ class TableRows final : public Rows {
     if (delimiters.size() > 1) return Error{Code::invalid, "--separator: expected one character, or the word tab"};
     if (delimiters.empty()) delimiters = ";\t|,";  // Commas come last, since they also stand in numbers and texts.
     const auto finder = [&](auto lines, bool spreadsheet) { return find_table(lines, delimiters, spreadsheet); };
-    auto file = csv::TableFile::open_with({options.path, nullptr}, finder, encoding);
-    TRY(file);
-    file_.emplace(std::move(*file));
+    auto file = TAKE(csv::TableFile::open_with({options.path, nullptr}, finder, encoding));
+    file_.emplace(std::move(file));
     if (file_->columns().size() > Columns::columns_max)
       return Error{Code::full, fmt::format("{} has {} columns, but at most {} can be imported; split the file",
                                            options.path, file_->columns().size(), Columns::columns_max)};

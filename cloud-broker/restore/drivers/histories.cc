@@ -27,13 +27,12 @@ Status read_object(const tier::ObjectReader& reader, Offset from, const broker::
                    const std::function<Status(const Batches&)>& take) {
   Batches frame{partition, Offset{INT64_MAX}, 0, {}};
   for (std::size_t block = 0; block < reader.blocks(); ++block) {
-    const auto run = reader.run(block, from);
-    if (!run) return run.error();
-    const auto first = record::parse_header(run->batches);
+    const auto run = TAKE(reader.run(block, from));
+    const auto first = record::parse_header(run.batches);
     if (!first) continue;
     frame.segment = std::min(frame.segment, first->base_offset);
-    frame.append_ms = run->append_ms;
-    frame.batches = run->batches;
+    frame.append_ms = run.append_ms;
+    frame.batches = run.batches;
     TRY(take(frame));
   }
   return Ok{};

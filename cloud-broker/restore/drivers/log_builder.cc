@@ -58,9 +58,8 @@ Status LogBuilder::open() {
   config.cluster_id = heading_.nodes.size() > 1 ? text::base64url(random_uuid(random_)) : heading_.cluster_id;
   broker::StoreEvents events;
   events.on_fatal = [this](const Error& error) { failure_ = error; };
-  auto store = broker::Store::open(machine_.disk, config, std::move(events), Instant{});
-  if (!store) return std::move(store).error();
-  store_ = std::move(*store);
+  auto store = TAKE(broker::Store::open(machine_.disk, config, std::move(events), Instant{}));
+  store_ = std::move(store);
   return Ok{};
 }
 
@@ -79,9 +78,8 @@ Status LogBuilder::begin_at(broker::Partition& partition, Offset base, Offset st
 
 Status LogBuilder::begin_behind(const broker::PartitionId& id, Offset start, Offset base,
                                 std::span<const broker::disklog::EpochStart> epochs, Bytes producers) {
-  const auto found = partition(id);
-  if (!found) return found.error();
-  broker::Partition& to = **found;
+  const auto found = TAKE(partition(id));
+  broker::Partition& to = *found;
   begun_ = true;
   TRY(begin_at(to, base, start));
   for (const broker::disklog::EpochStart& each : epochs)
@@ -91,9 +89,8 @@ Status LogBuilder::begin_behind(const broker::PartitionId& id, Offset start, Off
 }
 
 Status LogBuilder::add(const Batches& frame) {
-  const auto found = partition(frame.partition);
-  if (!found) return found.error();
-  broker::Partition& to = **found;
+  const auto found = TAKE(partition(frame.partition));
+  broker::Partition& to = *found;
   const bool first = segment_ < Offset{0};
   if (!first && frame.segment != segment_) TRY(to.log().roll(frame.append_ms));
   segment_ = frame.segment;
@@ -111,9 +108,8 @@ Status LogBuilder::add(const Batches& frame) {
 }
 
 Status LogBuilder::add(const PartitionEnd& frame) {
-  const auto found = partition(frame.partition);
-  if (!found) return found.error();
-  broker::Partition& whole = **found;
+  const auto found = TAKE(partition(frame.partition));
+  broker::Partition& whole = *found;
   if (frame.start == frame.end) return begin_at(whole, frame.end);
   if (whole.end() != frame.end) return refused(whole, *store_);
   if (frame.start <= whole.log_start()) return Ok{};
@@ -226,9 +222,8 @@ Status LogBuilder::append_metadata(const broker::MetadataRecord& record) {
 
 Status LogBuilder::add_metadata(broker::EncodedMetadata record) {
   const broker::LogRecord logged{std::move(record.key), std::move(record.value)};
-  const auto found = partition({broker::metadata_topic_id, PartitionIndex{0}});
-  if (!found) return found.error();
-  broker::Partition& metadata = **found;
+  const auto found = TAKE(partition({broker::metadata_topic_id, PartitionIndex{0}}));
+  broker::Partition& metadata = *found;
   if (metadata.epochs().empty()) metadata.begin_epoch(std::max(heading_.epoch, LeaderEpoch{0}), {node_});
   if (broker::InternalLog().append(metadata, {&logged, 1}, heading_.at).error != 0) return refused(metadata, *store_);
   return Ok{};

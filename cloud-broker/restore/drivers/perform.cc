@@ -156,9 +156,8 @@ class Performer {
 
   // An object that a running cluster has replaced is not lost.
   Status refuse_if_moved_on() const {
-    const auto moved = has_moved_on(bucket(), *with_.sources.bucket);
-    if (!moved) return moved.error();
-    if (!*moved) return Ok{};
+    const auto moved = TAKE(has_moved_on(bucket(), *with_.sources.bucket));
+    if (!moved) return Ok{};
     return Error{Code::not_found,
                  "the original cluster still runs, and has replaced objects meanwhile; run the restore again"};
   }

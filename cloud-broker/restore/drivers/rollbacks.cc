@@ -45,10 +45,9 @@ void search_batch(Undos& undos, Bytes batch) {
 
 Status search_object(Undos& undos, const tier::ObjectReader& object, Offset start) {
   for (std::size_t block = object.blocks(); block-- > 0;) {
-    const auto run = object.run(block, start);
-    if (!run) return run.error();
+    const auto run = TAKE(object.run(block, start));
     std::vector<Bytes> batches;
-    for (Bytes rest = run->batches; const auto batch = record::next_batch(rest);) batches.push_back(*batch);
+    for (Bytes rest = run.batches; const auto batch = record::next_batch(rest);) batches.push_back(*batch);
     for (std::size_t at = batches.size(); at-- > 0;) search_batch(undos, batches[at]);
   }
   return Ok{};
@@ -64,16 +63,14 @@ Status search(bucket::Bucket& bucket, tier::Manifest& manifest, Undos& undos) {
     };
     if (std::ranges::none_of(undos, reaches)) break;
     if (entry.page) {
-      const auto page = fetch_manifest(bucket, entry.key);
-      if (!page) return page.error();
+      const auto page = TAKE(fetch_manifest(bucket, entry.key));
       const std::size_t behind = manifest.entries.size() - left;
-      tier::open_page(manifest, left - 1, *page);
+      tier::open_page(manifest, left - 1, page);
       left = manifest.entries.size() - behind;
       continue;
     }
-    const auto object = fetch_batches(bucket, entry);
-    if (!object) return object.error();
-    TRY(search_object(undos, *object, manifest.start));
+    const auto object = TAKE(fetch_batches(bucket, entry));
+    TRY(search_object(undos, object, manifest.start));
     --left;
   }
   return Ok{};
@@ -119,15 +116,13 @@ Status rewrite(BucketAccess& access, History& history, const Undos& undos) {
   const Offset first = first_of(undos);
   for (tier::Entry& entry : history.manifest.entries) {
     if (entry.end <= first) continue;
-    const auto object = fetch_batches(bucket, entry);
-    if (!object) return object.error();
+    const auto object = TAKE(fetch_batches(bucket, entry));
     tier::ObjectBuilder builder(tier::next_key(history.tier, access.random.next(), tier::KeyKind::batches), entry.base,
                                 entry.stored_bytes);
-    for (std::size_t block = 0; block < object->blocks(); ++block) {
-      auto run = object->run(block);
-      if (!run) return run.error();
-      abort_in(*run, undos, history.manifest.end);
-      if (run->end > run->base) TRY(builder.add(*run));
+    for (std::size_t block = 0; block < object.blocks(); ++block) {
+      auto run = TAKE(object.run(block));
+      abort_in(run, undos, history.manifest.end);
+      if (run.end > run.base) TRY(builder.add(run));
     }
     TRY(store_object(bucket, builder.entry().key, builder.finish()));
     entry = builder.entry();
@@ -182,12 +177,10 @@ Result<bool> abort_dependents_in(bucket::Bucket& bucket, History& history, TornT
   Dependents dependents(torn);
   for (const tier::Entry& entry : history.manifest.entries) {
     if (entry.end <= first) continue;
-    const auto object = fetch_batches(bucket, entry);
-    if (!object) return object.error();
-    for (std::size_t block = 0; block < object->blocks(); ++block) {
-      const auto run = object->run(block, first);
-      if (!run) return run.error();
-      TRY(dependents.add(run->batches));
+    const auto object = TAKE(fetch_batches(bucket, entry));
+    for (std::size_t block = 0; block < object.blocks(); ++block) {
+      const auto run = TAKE(object.run(block, first));
+      TRY(dependents.add(run.batches));
     }
   }
   return dependents.found();
@@ -243,9 +236,8 @@ Result<Rollbacks> roll_back_torn(BucketAccess& access, const Decisions& decision
   };
   for (const auto& [index, log] : decisions.logs) {
     const broker::TierKey partition{wire::transaction_topic_id, index};
-    const auto losses = read_decisions(bucket, partition, log, torn);
-    if (!losses) return losses.error();
-    for (const Loss& loss : *losses) doubt(partition, loss.why);
+    const auto losses = TAKE(read_decisions(bucket, partition, log, torn));
+    for (const Loss& loss : losses) doubt(partition, loss.why);
   }
   TRY(abort_dependents(bucket, histories, torn));
 

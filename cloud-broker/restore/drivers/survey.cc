@@ -32,14 +32,13 @@ class FolderSurvey {
 
   // `metadata` is the newest that is known of the generation. It ended at `metadata_end`.
   Result<Histories> read(const std::string& generation, const tier::Snapshot& metadata, Offset metadata_end) {
-    auto keys = list_keys(access_.bucket, tier::data_prefix(generation));
-    if (!keys) return keys.error();
+    auto keys = TAKE(list_keys(access_.bucket, tier::data_prefix(generation)));
     Leads leads;
     for (const auto& [partition, latest] : metadata.controller.tiers()) leads[partition] = {latest};
-    for (const auto& [folder, manifests] : tier::manifests_by_folder(*keys))
+    for (const auto& [folder, manifests] : tier::manifests_by_folder(keys))
       add_folder(leads, manifests, metadata, metadata_end);
     if (file_ != nullptr) add_asides(leads, metadata.controller.asides(), generation);
-    listed_.insert(keys->begin(), keys->end());
+    listed_.insert(keys.begin(), keys.end());
     listed_generations_.insert(generation);
     for (const auto* const earlier : {&metadata.generation.owned, &metadata.generation.borrowed})
       for (const std::string& name : *earlier) TRY(add_listing(name));
@@ -58,9 +57,8 @@ class FolderSurvey {
  private:
   Status add_listing(const std::string& generation) {
     if (!listed_generations_.insert(generation).second) return Ok{};
-    const auto keys = list_keys(access_.bucket, tier::data_prefix(generation));
-    if (!keys) return keys.error();
-    listed_.insert(keys->begin(), keys->end());
+    const auto keys = TAKE(list_keys(access_.bucket, tier::data_prefix(generation)));
+    listed_.insert(keys.begin(), keys.end());
     return Ok{};
   }
 
@@ -199,9 +197,8 @@ Result<FoundGeneration> choose_timeline(const Findings& findings, const Outline*
 Result<Histories> read_folders(FolderSurvey& folders, const FoundGeneration& generation, const Outline* file,
                                tier::Snapshot& metadata) {
   if (generation.backup) {
-    auto decoded = tier::snapshot_of(*generation.backup);
-    if (!decoded) return decoded.error();
-    metadata = std::move(*decoded);
+    auto decoded = TAKE(tier::snapshot_of(*generation.backup));
+    metadata = std::move(decoded);
   }
   const Offset backup_end = generation.backup ? tier::position_of_backup(generation.backup->key)->end : Offset{0};
   if (file == nullptr || file->metadata.generation.name != generation.name)
@@ -232,16 +229,14 @@ void add_undeleted(Findings& findings, const Outline& file) {
 }
 
 Result<Findings> survey_once(const BucketAccess& access, const Outline* file, const std::string& generation) {
-  auto all = read_generations(access.bucket);
-  if (!all) return all.error();
-  Findings findings{access.bucket.url(), std::move(*all)};
+  auto all = TAKE(read_generations(access.bucket));
+  Findings findings{access.bucket.url(), std::move(all)};
   auto timeline = choose_timeline(findings, file, generation);
   if (!timeline) return Error{timeline.error().code, fmt::format("{}: {}", findings.url, timeline.error().what)};
   findings.timeline = std::move(*timeline);
   FolderSurvey folders(access, file);
-  auto newest = read_folders(folders, findings.timeline, file, findings.metadata);
-  if (!newest) return newest.error();
-  for (auto& [partition, history] : *newest) {
+  auto newest = TAKE(read_folders(folders, findings.timeline, file, findings.metadata));
+  for (auto& [partition, history] : newest) {
     const bool is_known = findings.metadata.controller.find(partition.first) != nullptr ||
                           (file != nullptr && file->metadata.controller.find(partition.first) != nullptr);
     (is_known ? findings.newest : findings.unknown).emplace(partition, std::move(history));
@@ -251,16 +246,14 @@ Result<Findings> survey_once(const BucketAccess& access, const Outline* file, co
   const auto own = std::ranges::find(findings.generations, file->metadata.generation.name, &FoundGeneration::name);
   if (own == findings.generations.end()) return findings;
   tier::Snapshot its_metadata;
-  auto of_file = read_folders(folders, *own, file, its_metadata);
-  if (!of_file) return of_file.error();
-  findings.of_file.merge(*of_file);
+  auto of_file = TAKE(read_folders(folders, *own, file, its_metadata));
+  findings.of_file.merge(of_file);
   return findings;
 }
 
 Result<tier::BackupListing> list_backups(bucket::Bucket& bucket, const std::string& generation) {
-  auto keys = list_keys(bucket, tier::backups_prefix(generation));
-  if (!keys) return keys.error();
-  return tier::parse_backup_listing(generation, std::move(*keys));
+  auto keys = TAKE(list_keys(bucket, tier::backups_prefix(generation)));
+  return tier::parse_backup_listing(generation, std::move(keys));
 }
 
 }  // namespace
@@ -294,9 +287,8 @@ Result<std::vector<FoundGeneration>> read_generations(bucket::Bucket& bucket) {
       continue;
     }
     const std::string name = tier::generation_of(nested->key);
-    auto found = read_generation(bucket, name);
-    if (!found) return found.error();
-    all.push_back(std::move(*found));
+    auto found = TAKE(read_generation(bucket, name));
+    all.push_back(std::move(found));
     after = name + "0";  // This jumps behind the folder, since '0' follows '/'.
   }
   return Error{Code::invalid, fmt::format("{} has more than {} folders; expected the url under [remote] in broker.toml",
@@ -304,10 +296,9 @@ Result<std::vector<FoundGeneration>> read_generations(bucket::Bucket& bucket) {
 }
 
 Result<bool> has_moved_on(bucket::Bucket& bucket, const Findings& findings) {
-  const auto listing = list_backups(bucket, findings.timeline.name);
-  if (!listing) return listing.error();
+  const auto listing = TAKE(list_backups(bucket, findings.timeline.name));
   const std::vector<std::string>& before = findings.timeline.listing.backups;
-  return !listing->backups.empty() && (before.empty() || listing->backups.back() != before.back());
+  return !listing.backups.empty() && (before.empty() || listing.backups.back() != before.back());
 }
 
 Result<Findings> survey(const BucketAccess& access, const Outline* file, const std::string& generation) {
@@ -317,18 +308,16 @@ Result<Findings> survey(const BucketAccess& access, const Outline* file, const s
   for (int attempt = 1;; ++attempt) {
     auto findings = survey_once(access, file, generation);
     if (!findings || std::ranges::none_of(findings->newest, has_losses) || attempt == surveys_max) return findings;
-    const auto moved = has_moved_on(access.bucket, *findings);
-    if (!moved) return moved.error();
-    if (!*moved) return findings;
+    const auto moved = TAKE(has_moved_on(access.bucket, *findings));
+    if (!moved) return findings;
   }
 }
 
 Result<WallMillis> in_use_until(bucket::Bucket& bucket, const std::vector<std::string>& generations, WallMillis wall) {
   WallMillis until{0};
   for (const std::string& generation : generations) {
-    const auto listing = list_backups(bucket, generation);
-    if (!listing) return listing.error();
-    until = std::max(until, tier::in_use_until(*listing, {}, wall));
+    const auto listing = TAKE(list_backups(bucket, generation));
+    until = std::max(until, tier::in_use_until(listing, {}, wall));
   }
   return until;
 }

@@ -100,14 +100,12 @@ class Verifier {
 Result<VerifyReport> verify(const BucketAccess& access, const std::string& generation, const VerifyProgress& progress) {
   Verifier verifier(access, progress);
   for (int round = 1;; ++round) {
-    const auto findings = survey(access, nullptr, generation);
-    if (!findings) return findings.error();
-    auto report = verifier.check(*findings);
+    const auto findings = TAKE(survey(access, nullptr, generation));
+    auto report = verifier.check(findings);
     if (!report || report->damaged.empty() || round == verify_rounds_max) return report;
     // A running cluster may have merged or expired what seems to be missing.
-    const auto moved = has_moved_on(access.bucket, *findings);
-    if (!moved) return moved.error();
-    if (!*moved) return report;
+    const auto moved = TAKE(has_moved_on(access.bucket, findings));
+    if (!moved) return report;
   }
 }
 

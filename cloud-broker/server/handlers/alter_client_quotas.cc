@@ -44,8 +44,7 @@ std::optional<std::int64_t> whole_rate(double value) {
 }
 
 Result<std::vector<access::QuotaRecord>> read_quota_records(const QuotaAlteration& entry) {
-  const auto entity = read_quota_entity(entry.entity);
-  if (!entity) return entity.error();
+  const auto entity = TAKE(read_quota_entity(entry.entity));
   std::vector<access::QuotaRecord> records;
   for (const auto& [key, value, remove] : entry.ops) {
     if (key != wire::producer_quota_key && key != wire::consumer_quota_key)
@@ -56,7 +55,7 @@ Result<std::vector<access::QuotaRecord>> read_quota_records(const QuotaAlteratio
       return Error{Code::invalid, "Duplicate quota key " + key};
     if (!remove && !whole_rate(value))
       return Error{Code::invalid, fmt::format("Quota {} must be a whole number greater than 0.", key)};
-    records.push_back({*entity, traffic, remove ? std::nullopt : whole_rate(value)});
+    records.push_back({entity, traffic, remove ? std::nullopt : whole_rate(value)});
   }
   return records;
 }

@@ -13,13 +13,11 @@ namespace edgelog::broker::tier {
 namespace {
 
 Result<std::vector<Run>> runs_of(const Entry& object, Buffer stored, Offset from) {
-  const auto reader = ObjectReader::open(object, std::move(stored));
-  if (!reader) return reader.error();
+  const auto reader = TAKE(ObjectReader::open(object, std::move(stored)));
   std::vector<Run> runs;
-  for (std::size_t block = 0; block < reader->blocks(); ++block) {
-    auto run = reader->run(block, from);
-    if (!run) return run.error();
-    if (!run->batches.empty()) runs.push_back(std::move(*run));
+  for (std::size_t block = 0; block < reader.blocks(); ++block) {
+    auto run = TAKE(reader.run(block, from));
+    if (!run.batches.empty()) runs.push_back(std::move(run));
   }
   return runs;
 }

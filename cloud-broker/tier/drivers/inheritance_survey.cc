@@ -30,9 +30,8 @@ class InheritanceSurvey : public std::enable_shared_from_this<InheritanceSurvey>
 
  private:
   Status take(const Backup& backup) {
-    auto metadata = snapshot_of(backup);
-    if (!metadata) return metadata.error();
-    earlier_.metadata = std::move(*metadata);
+    auto metadata = TAKE(snapshot_of(backup));
+    earlier_.metadata = std::move(metadata);
     earlier_.metadata_end = position_of_backup(backup.key)->end;
     return Ok{};
   }

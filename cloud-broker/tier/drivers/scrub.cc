@@ -13,9 +13,8 @@ namespace {
 constexpr std::size_t damaged_max = 1'000;  // of one partition
 
 Status verify_object(const Entry& object, Buffer stored) {
-  const auto reader = ObjectReader::open(object, std::move(stored));
-  if (!reader) return reader.error();
-  for (std::size_t block = 0; block < reader->blocks(); ++block) TRY(reader->run(block));
+  const auto reader = TAKE(ObjectReader::open(object, std::move(stored)));
+  for (std::size_t block = 0; block < reader.blocks(); ++block) TRY(reader.run(block));
   return Ok{};
 }
 

@@ -21,12 +21,10 @@ void apply_sequences(Producers& producers, Bytes batches) {
 }
 
 Status copy_object(const Entry& source, Buffer stored, ObjectBuilder& to) {
-  const auto reader = ObjectReader::open(source, std::move(stored));
-  if (!reader) return reader.error();
-  for (std::size_t block = 0; block < reader->blocks(); ++block) {
-    const auto run = reader->run(block, to.end());
-    if (!run) return run.error();
-    if (run->end > run->base) TRY(to.add(*run));
+  const auto reader = TAKE(ObjectReader::open(source, std::move(stored)));
+  for (std::size_t block = 0; block < reader.blocks(); ++block) {
+    const auto run = TAKE(reader.run(block, to.end()));
+    if (run.end > run.base) TRY(to.add(run));
   }
   return Ok{};
 }

@@ -64,9 +64,8 @@ Status read_parameters(std::string_view query, Address& address) {
     }
     if (name != "ssl-mode")
       return Error{Code::invalid, "no other parameters than ssl-mode, ssl-ca, ssl-cert, ssl-key and socket"};
-    const auto tls = tls_named(text::upper_case(value));
-    if (!tls) return tls.error();
-    chosen = *tls;
+    const auto tls = TAKE(tls_named(text::upper_case(value)));
+    chosen = tls;
   }
   if (!address.socket.empty() && !address.host.empty() && address.host != "localhost")
     return Error{Code::invalid, "either a host or a socket"};

@@ -20,10 +20,9 @@ std::string naming(std::string_view table, std::string_view prefix, std::string_
 Result<std::vector<Definition>> read_definitions(Connection& database, const std::string& table,
                                                  const std::string& create) {
   enum : unsigned char { name, type, collation, nullable, key, default_value, extra, privileges, comment };
-  const auto shown = database.rows("SHOW FULL COLUMNS FROM " + quoted_table(table));
-  if (!shown) return shown.error();
+  const auto shown = TAKE(database.rows("SHOW FULL COLUMNS FROM " + quoted_table(table)));
   std::vector<Definition> columns;
-  for (const auto& row : *shown) {
+  for (const auto& row : shown) {
     const auto cell = [&](std::size_t i) { return row.at(i).value_or(""); };
     const std::string json_check = fmt::format("CHECK (json_valid({}))", quoted_name(cell(name)));
     columns.push_back({cell(name), cell(type), cell(collation), cell(comment), text::lower_case(cell(extra)),
@@ -45,10 +44,9 @@ bool is_row_end(const std::string& column, const std::string& create) {
 Result<std::vector<UniqueIndex>> read_unique_indexes(Connection& database, const std::string& table,
                                                      const std::string& create) {
   constexpr std::size_t non_unique = 1, name = 2, column = 4, prefix_length = 7, index_type = 10;
-  const auto shown = database.rows("SHOW INDEX FROM " + quoted_table(table));
-  if (!shown) return shown.error();
+  const auto shown = TAKE(database.rows("SHOW INDEX FROM " + quoted_table(table)));
   std::vector<UniqueIndex> indexes;
-  for (const auto& row : *shown) {
+  for (const auto& row : shown) {
     if (row.at(non_unique) != "0" || is_row_end(row.at(column).value_or(""), create)) continue;
     if (indexes.empty() || indexes.back().name != row.at(name)) indexes.push_back({row.at(name).value_or("")});
     indexes.back().columns.push_back(row.at(column).value_or(""));
@@ -66,11 +64,11 @@ const Definition* TableFacts::column(std::string_view name) const {
 }
 
 Result<std::optional<TableKind>> read_kind(Connection& database, const std::string& table) {
-  const auto found = database.rows("SELECT ENGINE, TABLE_COMMENT, TABLE_TYPE FROM information_schema.TABLES WHERE " +
-                                   naming(table, "TABLE", "TABLE_NAME"));
-  if (!found) return found.error();
-  if (found->empty()) return std::optional<TableKind>();
-  const auto& row = found->front();
+  const auto found =
+      TAKE(database.rows("SELECT ENGINE, TABLE_COMMENT, TABLE_TYPE FROM information_schema.TABLES WHERE " +
+                         naming(table, "TABLE", "TABLE_NAME")));
+  if (found.empty()) return std::optional<TableKind>();
+  const auto& row = found.front();
   // The comment of a table that the server cannot open has the reason.
   if (!row[0] && row[2] != "VIEW")
     return Error{Code::io, fmt::format("database: table {}: {}", table, row[1].value_or(""))};
@@ -92,14 +90,13 @@ std::string hold_definition_sql(const std::string& table) {
 }
 
 Result<TableVersion> read_version(Connection& database, const std::string& table) {
-  const auto shown = database.rows(
+  const auto shown = TAKE(database.rows(
       fmt::format("SHOW CREATE TABLE {}; SELECT TRIGGER_NAME, ACTION_STATEMENT FROM information_schema.TRIGGERS "
                   "WHERE {} ORDER BY 1",
-                  quoted_table(table), naming(table, "EVENT_OBJECT", "EVENT_OBJECT_TABLE")));
-  if (!shown) return shown.error();
+                  quoted_table(table), naming(table, "EVENT_OBJECT", "EVENT_OBJECT_TABLE"))));
   TableVersion version;
-  for (const auto& row : *shown)
-    (&row == shown->data() ? version.definition : version.triggers) += row.at(1).value_or("");
+  for (const auto& row : shown)
+    (&row == shown.data() ? version.definition : version.triggers) += row.at(1).value_or("");
   constexpr std::string_view counter = " AUTO_INCREMENT=";
   std::string& create = version.definition;
   if (const std::size_t at = create.find(counter, create.find("\n) ENGINE=")); at != std::string::npos)
@@ -109,19 +106,15 @@ Result<TableVersion> read_version(Connection& database, const std::string& table
 
 // The version comes first: if the table is altered meanwhile, the next write finds it outdated.
 Result<TableFacts> read_facts(Connection& database, const std::string& table) {
-  auto version = read_version(database, table);
-  if (!version) return std::move(version).error();
-  auto columns = read_definitions(database, table, version->definition);
-  if (!columns) return std::move(columns).error();
-  auto indexes = read_unique_indexes(database, table, version->definition);
-  if (!indexes) return std::move(indexes).error();
-  return TableFacts{std::move(*version), std::move(*columns), std::move(*indexes)};
+  auto version = TAKE(read_version(database, table));
+  auto columns = TAKE(read_definitions(database, table, version.definition));
+  auto indexes = TAKE(read_unique_indexes(database, table, version.definition));
+  return TableFacts{std::move(version), std::move(columns), std::move(indexes)};
 }
 
 Result<TableFacts> read_view_facts(Connection& database, const std::string& view) {
-  auto columns = read_definitions(database, view, "");
-  if (!columns) return std::move(columns).error();
-  return TableFacts{{}, std::move(*columns), {}};
+  auto columns = TAKE(read_definitions(database, view, ""));
+  return TableFacts{{}, std::move(columns), {}};
 }
 
 Result<TableFacts> read_readable_facts(Connection& database, const std::string& table) {

@@ -129,15 +129,14 @@ Result<std::string> password_in(const std::string& file) {
 Status Connection::open() {
   const auto address = parse_address(settings_.url);
   if (!address) return Error{Code::invalid, "database: expected " + address.error().what};
-  const auto password = password_in(settings_.password_file);
-  TRY(password);
+  const auto password = TAKE(password_in(settings_.password_file));
   TRY(load_library());
   handle_.reset(library().mysql_init(nullptr));
   if (!handle_) return Error{Code::io, "database: MariaDB Connector/C cannot start"};
   set_options(handle_.get(), *address, answer_timeout_);
   // Without CLIENT_FOUND_ROWS, an UPDATE that changes nothing would look as if it had found no row.
   if (library().mysql_real_connect(handle_.get(), address->host.empty() ? "localhost" : address->host.c_str(),
-                                   address->user.c_str(), password->c_str(), address->database.c_str(), address->port,
+                                   address->user.c_str(), password.c_str(), address->database.c_str(), address->port,
                                    address->socket.empty() ? nullptr : address->socket.c_str(),
                                    CLIENT_FOUND_ROWS | CLIENT_MULTI_STATEMENTS) == nullptr) {
     Error error = failure();
@@ -157,12 +156,11 @@ Status Connection::open() {
 // READ COMMITTED locks no gaps between the owner's rows, but a binary log of statements forbids it.
 Status Connection::set_up_session() {
   statement_bytes_max_ = SIZE_MAX;
-  const auto server = rows(session_sql);
-  if (!server) return server.error();
-  if (server->empty()) return Error{Code::io, "database: the server does not tell its max_allowed_packet"};
-  statement_bytes_max_ = text::number_in<std::size_t>(server->front()[0].value_or("")) - 2;
+  const auto server = TAKE(rows(session_sql));
+  if (server.empty()) return Error{Code::io, "database: the server does not tell its max_allowed_packet"};
+  statement_bytes_max_ = text::number_in<std::size_t>(server.front()[0].value_or("")) - 2;
   return run(fmt::format("SET SESSION TRANSACTION ISOLATION LEVEL {}",
-                         server->front()[1] == "1" ? "REPEATABLE READ" : "READ COMMITTED"));
+                         server.front()[1] == "1" ? "REPEATABLE READ" : "READ COMMITTED"));
 }
 
 // MariaDB takes no offset above 13 hours.

@@ -37,9 +37,8 @@ std::string comment_sql(const std::string& table, const std::string& comment) {
 std::string progress(std::size_t statements) { return fmt::format("{}{}", progress_mark, statements); }
 
 Result<TableKind> kind_of_new_table(Connection& database, const std::string& table) {
-  const auto kind = read_kind(database, table);
-  if (!kind) return kind.error();
-  return kind->value_or(TableKind{});
+  const auto kind = TAKE(read_kind(database, table));
+  return kind.value_or(TableKind{});
 }
 
 Status run_on_create(Connection& database, const std::string& table, const std::vector<std::string>& statements) {
@@ -63,11 +62,10 @@ Status run_on_create(Connection& database, const std::string& table, const std::
 
 // Group Replication and Galera may create a table without a primary key, and then refuse its rows.
 Result<bool> is_in_cluster(Connection& database) {
-  const auto found = database.rows(
-      "SHOW GLOBAL VARIABLES WHERE Variable_name IN ('group_replication_group_name', 'wsrep_provider') "
-      "AND Value NOT IN ('', 'none')");
-  if (!found) return found.error();
-  return !found->empty();
+  const auto found = TAKE(
+      database.rows("SHOW GLOBAL VARIABLES WHERE Variable_name IN ('group_replication_group_name', 'wsrep_provider') "
+                    "AND Value NOT IN ('', 'none')"));
+  return !found.empty();
 }
 
 Code code_of_alteration(unsigned error) {
@@ -178,10 +176,9 @@ Status create_table(Connection& database, const std::string& table, const StoreS
                                     table_options(database), literal(settings.on_create.empty() ? "" : progress(0))));
   };
   constexpr const char* id_sql = "edgelog_id bigint AUTO_INCREMENT PRIMARY KEY";
-  const auto clustered = is_in_cluster(database);
-  if (!clustered) return clustered.error();
+  const auto clustered = TAKE(is_in_cluster(database));
   // Other servers get none unasked, because it would stand in the way of the owner's own key and partitions.
-  if (*clustered && !settings.latest) parts.emplace_back(id_sql);
+  if (clustered && !settings.latest) parts.emplace_back(id_sql);
   Status status = create();
   if (database.error_number() == ER_REQUIRES_PRIMARY_KEY || database.error_number() == mysql_requires_primary_key) {
     parts.emplace_back(id_sql);
@@ -199,9 +196,8 @@ bool awaits_on_create(const TableKind& kind) { return kind.comment.starts_with(p
 
 Status finish_on_create(Connection& database, const std::string& table, const std::vector<std::string>& statements) {
   const std::string lock = fmt::format("'edgelog on_create {:x}'", fnv1a(table.substr(table.find('.') + 1)));
-  const auto locked = database.rows(fmt::format("SELECT GET_LOCK({}, 10)", lock));
-  if (!locked) return locked.error();
-  if (locked->empty() || locked->front()[0] != "1")
+  const auto locked = TAKE(database.rows(fmt::format("SELECT GET_LOCK({}, 10)", lock)));
+  if (locked.empty() || locked.front()[0] != "1")
     return Error{Code::locked, fmt::format("another worker still runs on_create for table {}", table)};
   Status status = run_on_create(database, table, statements);
   if (!database.run(fmt::format("DO RELEASE_LOCK({})", lock))) database.disconnect();

@@ -54,10 +54,9 @@ Status Store::connect() { return database_.is_alive() ? Ok{} : database_.connect
 
 Result<std::map<Place, Stored>> Store::offsets() {
   std::map<Place, Stored> offsets;
-  const auto kind = read_kind(database_, "edgelog_offsets");
-  if (!kind) return kind.error();
-  if (*kind) {
-    TRY(check_transactions("edgelog_offsets", **kind));
+  const auto kind = TAKE(read_kind(database_, "edgelog_offsets"));
+  if (kind) {
+    TRY(check_transactions("edgelog_offsets", *kind));
   } else if (rehearses_) {
     untried_.insert("creating the table edgelog_offsets");
     return offsets;
@@ -65,10 +64,9 @@ Result<std::map<Place, Stored>> Store::offsets() {
     TRY(create_offsets(database_));
   }
   const auto rows =
-      database_.rows("SELECT topic, `partition`, next, last_record FROM edgelog_offsets WHERE connector = " +
-                     literal(settings_.connector));
-  if (!rows) return rows.error();
-  for (const auto& row : *rows) {
+      TAKE(database_.rows("SELECT topic, `partition`, next, last_record FROM edgelog_offsets WHERE connector = " +
+                          literal(settings_.connector)));
+  for (const auto& row : rows) {
     const auto cell = [&](std::size_t i) { return row[i].value_or(""); };
     offsets[{cell(0), number_in<std::int32_t>(cell(1))}] = {number_in<std::int64_t>(cell(2)), cell(3)};
   }
@@ -125,19 +123,17 @@ Status Store::check_key(const std::string& table, const TableFacts& facts) const
 
 Result<Description> Store::describe(const std::string& table, NewTable shape) {
   TRY(database_.run(fix_offset_sql()));  // as in begin(): the version has a TIMESTAMP's default in the session's zone
-  auto facts = prepare(table, shape);
-  if (!facts) return std::move(facts).error();
-  Description description{{}, facts->version.text()};
-  std::vector<Definition> columns = facts->columns;
+  auto facts = TAKE(prepare(table, shape));
+  Description description{{}, facts.version.text()};
+  std::vector<Definition> columns = facts.columns;
   if (const auto more = pretended_.find(table); more != pretended_.end())
     columns.insert(columns.end(), more->second.begin(), more->second.end());
   for (const Definition& column : columns) description.columns.push_back(column_of(column));
-  const auto noted = read_own(database_, table);
-  if (!noted) return noted.error();
-  description.own = *noted ? *noted : own_by_comments(columns);
-  if (!*noted && description.own && !rehearses_) note_own(database_, table, *description.own);
+  const auto noted = TAKE(read_own(database_, table));
+  description.own = noted ? noted : own_by_comments(columns);
+  if (!noted && description.own && !rehearses_) note_own(database_, table, *description.own);
   TRY(check_time_column(table, description.columns, settings_.rules, "DATETIME(6)"));
-  tables_[table] = std::move(*facts);
+  tables_[table] = std::move(facts);
   return description;
 }
 
@@ -148,9 +144,8 @@ Status Store::add_one_by_one(const std::string& table, const std::vector<Column>
   }
   // Either another worker was faster, or the server takes this name for another one, as it does "É" for "é".
   if (why.code == Code::exists) {
-    const auto facts = read_facts(database_, table);
-    if (!facts) return facts.error();
-    if (facts->column(columns.front().name) != nullptr) return Ok{};
+    const auto facts = TAKE(read_facts(database_, table));
+    if (facts.column(columns.front().name) != nullptr) return Ok{};
   }
   LOG(warning, "{}: {}; the field {} is a misfit", settings_.connector, why.what, columns.front().name);
   reserve_name(settings_.rules, columns.front().name);

@@ -31,9 +31,8 @@ class Store::RowAccess final : public StoredRows {
 
   Result<bool> has_table(const std::string& table) override {
     TRY(store_.connect());
-    const auto kind = read_kind(database_, table);
-    TRY(kind);
-    return kind->has_value();
+    const auto kind = TAKE(read_kind(database_, table));
+    return kind.has_value();
   }
 
   Status scan(const std::string& table, const std::vector<Column>& columns, const Visit& visit) override {

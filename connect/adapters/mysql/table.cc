@@ -157,16 +157,13 @@ Result<std::vector<KeyPart>> key_parts(const std::string& table, const TableFact
 Status Table::read_in_transaction(const Row& row) {
   if (const Status held = database_.run("START TRANSACTION READ ONLY; " + hold_definition_sql(table_)); !held)
     return Error{database_.error_number() == ER_NO_SUCH_TABLE ? Code::invalid : Code::io, held.error().what};
-  const auto kind = read_kind(database_, table_);
-  if (!kind) return kind.error();
-  const std::string engine = kind->value_or(TableKind{}).engine;
-  auto facts = engine.empty() ? read_view_facts(database_, table_) : read_readable_facts(database_, table_);
-  if (!facts) return facts.error();
-  if (std::ranges::any_of(facts->columns, &Definition::readable))
-    std::erase_if(facts->columns, [](const Definition& column) { return !column.readable; });
-  auto key = key_parts(table_, *facts, key_);
-  if (!key) return std::move(key).error();
-  RecordMaker records(*facts, std::move(*key));
+  const auto kind = TAKE(read_kind(database_, table_));
+  const std::string engine = kind.value_or(TableKind{}).engine;
+  auto facts = TAKE(engine.empty() ? read_view_facts(database_, table_) : read_readable_facts(database_, table_));
+  if (std::ranges::any_of(facts.columns, &Definition::readable))
+    std::erase_if(facts.columns, [](const Definition& column) { return !column.readable; });
+  auto key = TAKE(key_parts(table_, facts, key_));
+  RecordMaker records(facts, std::move(key));
   // In other engines a reader blocks the owner's writes, and the log may be slow. So the server first copies the rows.
   return database_.stream(fmt::format("SELECT {}{} FROM {}; COMMIT", engine == "InnoDB" ? "" : "SQL_BUFFER_RESULT ",
                                       records.select_sql(), quoted_table(table_)),

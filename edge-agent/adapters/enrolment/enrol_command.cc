@@ -76,10 +76,9 @@ Status choose_route(EnrolPlan& plan, const enrol::Form& given, const std::string
     return Error{Code::invalid,
                  "--proxy: the agent's file has another uplink.proxy, which the agent would use; change that"};
   plan.proxy_is_configured = !configured_proxy.empty();
-  auto proxy = SiteProxy::choose(flag.empty() ? configured_proxy : flag, true, plan.data);
-  TRY(proxy);
+  auto proxy = TAKE(SiteProxy::choose(flag.empty() ? configured_proxy : flag, true, plan.data));
   const auto service = config::parse_endpoint(plan.invitation.service.address);
-  plan.proxy = service && proxy->proxy.serves(service->host) ? std::move(*proxy) : SiteProxy{};
+  plan.proxy = service && proxy.proxy.serves(service->host) ? std::move(proxy) : SiteProxy{};
   if (given.text("port").empty()) return Ok{};
   const auto only = config::parse_endpoint("host:" + given.text("port"));
   if (!only || only->port == 0)
@@ -97,11 +96,9 @@ Status choose_resending(EnrolPlan& plan, const enrol::Form& given) {
 
 Result<EnrolPlan> read_enrol_plan(const config::Flags& flags, const std::vector<std::string>& words) {
   if (words.size() != 1) return Error{Code::invalid, "expected one code, from `edgelog agent invite NAME` on a server"};
-  const auto code = words[0].starts_with('@') ? io::read_file(words[0].substr(1)) : words[0];
-  TRY(code);
-  auto invitation = enrol::Invitation::from_code(*code, enrol::Guest::site);
-  TRY(invitation);
-  EnrolPlan plan{std::move(*invitation)};
+  const auto code = TAKE(words[0].starts_with('@') ? io::read_file(words[0].substr(1)) : words[0]);
+  auto invitation = TAKE(enrol::Invitation::from_code(code, enrol::Guest::site));
+  EnrolPlan plan{std::move(invitation)};
   enrol::Form given;
   for (const auto& [name, value] : flags.values) given.add(name, value);
   std::string path = flags.config_file, configured_proxy;
@@ -146,9 +143,8 @@ Result<enrol::Key> key_for(const std::string& serial, const EnrolmentFiles& file
   const bool repeated = certificate && certificate->serial() == serial && !io::file_exists(pending);
   if (!repeated && !io::file_exists(pending)) TRY(io::replace_file(pending, enrol::Key::generate().private_pem()));
   const std::string& path = repeated ? files.key : pending;
-  const auto text = io::read_file(path);
-  TRY(text);
-  auto key = enrol::Key::from_private_pem(*text);
+  const auto text = TAKE(io::read_file(path));
+  auto key = enrol::Key::from_private_pem(text);
   if (!key) return Error{Code::corrupt, path + ": expected a private key; delete it, and get a new code"};
   return std::move(*key);
 }
@@ -168,8 +164,7 @@ Result<Enrolment> obtain_certificate(const EnrolPlan& plan, const EnrolmentFiles
   TRY(io::make_folder(files.folder));
   const std::string serial = enrol::serial_of(plan.invitation.secret);
   const std::string pending = fmt::format("{}/{}.key", files.folder, serial);
-  const auto key = key_for(serial, files, pending);
-  TRY(key);
+  const auto key = TAKE(key_for(serial, files, pending));
   Enrolment enrolment{.id = {}, .site = {}, .servers = {}, .services = {}, .only_port = plan.only_port};
   enrol::Service service = plan.invitation.service;
   service.address = enrolment.reachable(service.address);
@@ -178,7 +173,7 @@ Result<Enrolment> obtain_certificate(const EnrolPlan& plan, const EnrolmentFiles
              direct ? "" : ", through " + plan.proxy.proxy.name());
   const auto answer =
       enrol::call(service, "/v1/enrol",
-                  {{"secret", plan.invitation.secret}, {"key", key->public_pem()}, {"name", name_to_keep(plan, files)}},
+                  {{"secret", plan.invitation.secret}, {"key", key.public_pem()}, {"name", name_to_keep(plan, files)}},
                   {}, plan.proxy.proxy);
   if (!answer && answer.error().code == Code::io)
     return Error{Code::io,
@@ -196,7 +191,7 @@ Result<Enrolment> obtain_certificate(const EnrolPlan& plan, const EnrolmentFiles
     return Error{Code::corrupt, "the answer lacks a certificate or a server"};
   TRY(decide_on_former_events(server_change(plan, files, answer->text("ca"))));
   TRY(io::replace_file(files.ca, answer->text("ca"), 0644));
-  TRY(io::replace_file(files.key, key->private_pem()));
+  TRY(io::replace_file(files.key, key.private_pem()));
   TRY(io::replace_file(files.certificate, certificate->pem(), 0644));
   TRY((plan.proxy_is_configured ? SiteProxy{} : plan.proxy).remember(plan.data));
   TRY(enrolment.write(files.settings));
@@ -213,12 +208,11 @@ Result<std::string> connect_once(const Enrolment& enrolment, const EnrolmentFile
   std::map<std::string, std::string> failures;
   std::vector<std::unique_ptr<io::MqttClient>> clients;
   for (const std::string& server : enrolment.servers) {
-    const auto name = parse_server(server, 0);
-    TRY(name);
+    const auto name = TAKE(parse_server(server, 0));
     const auto timeouts = std::make_shared<io::HandshakeTimeouts>();
     timeouts->succeeded(Duration{request_time.value() / 3});
-    const io::MqttOptions options{.host = name->host,
-                                  .port = name->port,
+    const io::MqttOptions options{.host = name.host,
+                                  .port = name.port,
                                   .client_id = enrolment.id,
                                   .user = enrolment.id,
                                   .tls = {true, files.ca, files.certificate, files.key},
@@ -251,13 +245,11 @@ Status enrol_site(const EnrolPlan& plan) {
   TRY(io::become_owner_of(plan.data));
   const EnrolmentFiles files = enrolment_files(plan.data);
   const Instant began = io::boottime_now();
-  const auto enrolment = obtain_certificate(plan, files);
-  TRY(enrolment);
+  const auto enrolment = TAKE(obtain_certificate(plan, files));
   if (plan.managed) TRY(switch_managed(plan.data, true));
   fmt::print(stderr, "Stored key and certificate in {}; connecting\n", files.folder);
-  const auto server = connect_once(*enrolment, files, plan.proxy.proxy, io::boottime_now() - began);
-  TRY(server);
-  fmt::print("Enrolled {}. Connected to {}.\n", enrolment->id, *server);
+  const auto server = TAKE(connect_once(enrolment, files, plan.proxy.proxy, io::boottime_now() - began));
+  fmt::print("Enrolled {}. Connected to {}.\n", enrolment.id, server);
   return Ok{};
 }
 

@@ -22,9 +22,8 @@ EnrolmentFiles enrolment_files(const std::string& data) {
 }
 
 Result<Enrolment> Enrolment::read(const std::string& path) {
-  const auto document = config::Document::from_file(path);
-  TRY(document);
-  const config::Table root = document->root(), uplink = root.table("uplink");
+  const auto document = TAKE(config::Document::from_file(path));
+  const config::Table root = document.root(), uplink = root.table("uplink");
   return Enrolment{root.text("id", ""), root.text("site", ""), uplink.texts("servers", {}), uplink.texts("enrol", {}),
                    static_cast<std::uint16_t>(uplink.integer("port", 0))};
 }

@@ -86,9 +86,8 @@ bool has_never_subscribed(const std::string& data) {
 
 Status plan_new_input(ListenPlan& plan, const std::string& content, std::uint16_t port) {
   std::string kept = try_port(usual_mqtt_port) ? without_unused_input(content, plan.data) : content;
-  const auto document = config::Document::from_text(kept, plan.config);
-  TRY(document);
-  const std::vector<config::Table> others = document->root().tables("input");
+  const auto document = TAKE(config::Document::from_text(kept, plan.config));
+  const std::vector<config::Table> others = document.root().tables("input");
   const auto refusal = [](const std::string& why) {
     return Error{Code::invalid, why + ", or choose another port with `edgelog-agent listen --port N`"};
   };
@@ -144,9 +143,8 @@ Result<ListenPlan> plan_listening(const ListenWish& wish) {
     return Error{Code::invalid, "--user: expected 1 to 128 bytes without a colon, a space or a leading #"};
   const auto content = io::read_file(wish.config);
   if (!content) return Error{Code::invalid, content.error().what + "; --config FILE names the agent's file"};
-  const auto document = config::Document::from_text(*content, wish.config);
-  TRY(document);
-  const config::Table root = document->root();
+  const auto document = TAKE(config::Document::from_text(*content, wish.config));
+  const config::Table root = document.root();
   std::error_code ignored;
   ListenPlan plan{wish.config, std::filesystem::absolute(
                                    wish.data.empty() ? root.text("data", "edgelog-agent-data") : wish.data, ignored)};

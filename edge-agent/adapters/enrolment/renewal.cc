@@ -22,9 +22,8 @@ namespace {
 std::atomic<bool> request_under_way{false};
 
 Result<enrol::Certificate> read_certificate(const std::string& path) {
-  const auto text = io::read_file(path);
-  TRY(text);
-  auto certificate = enrol::Certificate::from_pem(*text);
+  const auto text = TAKE(io::read_file(path));
+  auto certificate = enrol::Certificate::from_pem(text);
   if (!certificate) return Error{Code::corrupt, path + ": expected a certificate in PEM format"};
   return std::move(*certificate);
 }
@@ -61,13 +60,12 @@ Result<enrol::Form> ask_any(std::vector<std::string> services, const enrol::Form
 // Only what is already there is replaced: `edgelog-agent enrol` may have brought another key meanwhile, and a file
 // with several CAs keeps the others.
 Result<bool> replace_certificate(const std::string& path, const enrol::Certificate& old, const std::string& pem) {
-  auto text = io::read_file(path);
-  TRY(text);
+  auto text = TAKE(io::read_file(path));
   const std::string old_pem = old.pem();
-  const std::size_t at = text->find(old_pem);
+  const std::size_t at = text.find(old_pem);
   if (old_pem == pem) return false;
   if (at == std::string::npos) return Error{Code::io, path + " has changed meanwhile, or has unusual line ends"};
-  TRY(io::replace_file(path, text->replace(at, old_pem.size(), pem), 0644));
+  TRY(io::replace_file(path, text.replace(at, old_pem.size(), pem), 0644));
   return true;
 }
 
@@ -75,38 +73,33 @@ Result<bool> replace_certificate(const std::string& path, const enrol::Certifica
 Status adopt_servers(RenewalOptions& options, const enrol::Form& answer) {
   const EnrolmentFiles files = enrolment_files(options.data);
   if (options.tls.certificate_file != files.certificate) return Ok{};
-  const auto stored = Enrolment::read(files.settings);
-  TRY(stored);
-  Enrolment told = *stored;
+  const auto stored = TAKE(Enrolment::read(files.settings));
+  Enrolment told = stored;
   told.set_servers(answer.texts("mqtt"), answer.texts("service"));
-  if (told == *stored || told.servers.empty() || told.services.empty()) return Ok{};
+  if (told == stored || told.servers.empty() || told.services.empty()) return Ok{};
   TRY(told.write(files.settings));
-  if (options.servers == stored->servers) options.servers = told.servers;
-  if (options.services == stored->services) options.services = told.services;
+  if (options.servers == stored.servers) options.servers = told.servers;
+  if (options.services == stored.services) options.services = told.services;
   return Ok{};
 }
 
 Result<Renewed> renew(RenewalOptions options) {
-  const auto own = read_certificate(options.tls.certificate_file), ca = read_certificate(options.tls.ca_file);
-  TRY(own);
+  const auto own = TAKE(read_certificate(options.tls.certificate_file), ca = read_certificate(options.tls.ca_file));
   TRY(ca);
-  const auto answer = ask_any(options.services, renewal_request(options, *own, *ca), *ca, options.proxy);
-  TRY(answer);
-  const auto renewed = enrol::Certificate::from_pem(answer->text("certificate"));
-  const auto issuer = enrol::Certificate::from_pem(answer->text("ca"));
-  if (!renewed || !issuer || renewed->key().fingerprint() != own->key().fingerprint() ||
+  const auto answer = TAKE(ask_any(options.services, renewal_request(options, own, *ca), *ca, options.proxy));
+  const auto renewed = enrol::Certificate::from_pem(answer.text("certificate"));
+  const auto issuer = enrol::Certificate::from_pem(answer.text("ca"));
+  if (!renewed || !issuer || renewed->key().fingerprint() != own.key().fingerprint() ||
       !renewed->is_signed_by(issuer->key()))
     return Error{Code::corrupt, "the service sent no certificate for the key of " + options.tls.certificate_file};
   // The CA comes first: after a power cut, only servers that know both CAs then answer.
-  const auto has_moved = replace_certificate(options.tls.ca_file, *ca, issuer->pem());
-  TRY(has_moved);
-  if (*has_moved) LOG(info, "this site now trusts \"{}\", in place of its former CA", issuer->name());
-  const auto replaced = replace_certificate(options.tls.certificate_file, *own, renewed->pem());
-  TRY(replaced);
-  TRY(adopt_servers(options, *answer));
+  const auto has_moved = TAKE(replace_certificate(options.tls.ca_file, *ca, issuer->pem()));
+  if (has_moved) LOG(info, "this site now trusts \"{}\", in place of its former CA", issuer->name());
+  const auto replaced = TAKE(replace_certificate(options.tls.certificate_file, own, renewed->pem()));
+  TRY(adopt_servers(options, answer));
   // The next request tells the server of the move.
-  const std::int64_t again_ms = *has_moved ? 0 : std::clamp<std::int64_t>(answer->number("again_ms"), 0, 86'400'000);
-  return Renewed{std::move(options), milliseconds(again_ms), *replaced};
+  const std::int64_t again_ms = has_moved ? 0 : std::clamp<std::int64_t>(answer.number("again_ms"), 0, 86'400'000);
+  return Renewed{std::move(options), milliseconds(again_ms), replaced};
 }
 
 }  // namespace

@@ -59,9 +59,8 @@ Result<io::MqttOptions> server_to_subscribe(const enrol::Form& given) {
   server.client_id = fmt::format("edgelog-{:08x}", io::random_seed() >> 32);
   server.user = given.text("user");
   if (!given.text("password_file").empty()) {
-    const auto password = config::read_secret(given.text("password_file"));
-    TRY(password);
-    server.password = *password;
+    const auto password = TAKE(config::read_secret(given.text("password_file")));
+    server.password = password;
   }
   std::error_code ignored;
   server.tls.on = !given.text("ca_file").empty();
@@ -132,42 +131,36 @@ Status subscribe_site(const std::string& file, const enrol::Form& given) {
   if (!wait) return Error{Code::invalid, "--wait: expected a duration such as 30s"};
   const auto content = io::read_file(file);
   if (!content) return Error{Code::invalid, content.error().what + "; --config FILE names the agent's file"};
-  const auto document = config::Document::from_text(*content, file);
-  TRY(document);
-  const auto server = server_to_subscribe(given);
-  TRY(server);
+  const auto document = TAKE(config::Document::from_text(*content, file));
+  const auto server = TAKE(server_to_subscribe(given));
   HeardDetectors detectors;
-  const auto seen = look_for_senders(*server, *wait, detectors);
-  TRY(seen);
+  const auto seen = TAKE(look_for_senders(server, *wait, detectors));
 
   std::error_code ignored;
-  const config::Table root = document->root();
+  const config::Table root = document.root();
   const std::string data = std::filesystem::absolute(
       given.text("data").empty() ? root.text("data", "edgelog-agent-data") : given.text("data"), ignored);
-  const std::uint64_t login = fnv1a(fmt::format("{}@{}:{}", server->user, server->host, server->port));
-  const std::string password_file =
-      server->password.empty() ? "" : fmt::format("{}/mqtt-{:016x}.password", data, login);
+  const std::uint64_t login = fnv1a(fmt::format("{}@{}:{}", server.user, server.host, server.port));
+  const std::string password_file = server.password.empty() ? "" : fmt::format("{}/mqtt-{:016x}.password", data, login);
   const std::string kept =
-      suits_packaged_input(*server) || root.has("command") ? *content : without_unused_input(*content, data);
-  const auto remaining = config::Document::from_text(kept, file);
-  TRY(remaining);
-  const auto plan = plan_subscribing(remaining->root(), *server, password_file, *seen);
-  TRY(plan);
-  TRY(config::Document::from_text(kept + plan->inputs, file + " with a further [[input]]"));
+      suits_packaged_input(server) || root.has("command") ? *content : without_unused_input(*content, data);
+  const auto remaining = TAKE(config::Document::from_text(kept, file));
+  const auto plan = TAKE(plan_subscribing(remaining.root(), server, password_file, seen));
+  TRY(config::Document::from_text(kept + plan.inputs, file + " with a further [[input]]"));
   const auto store = [&] {
-    return command_exit_code("subscribe", store_server_password(data, password_file, server->password));
+    return command_exit_code("subscribe", store_server_password(data, password_file, server.password));
   };
   if (!password_file.empty() && io::in_child_process(store) != 0) return Error{Code::io, file + " is unchanged"};
-  if (!plan->inputs.empty()) TRY(replace_for_owner(file, kept + plan->inputs, file));
-  if (!plan->inputs.empty() && kept != *content)
+  if (!plan.inputs.empty()) TRY(replace_for_owner(file, kept + plan.inputs, file));
+  if (!plan.inputs.empty() && kept != *content)
     fmt::print("Removed the packaged input site, which has never had a server.\n");
-  fmt::print("{}\n{}{}\n", plan->report, detectors.report(), plan->advice);
+  fmt::print("{}\n{}{}\n", plan.report, detectors.report(), plan.advice);
 
   const bool restarts = (root.has("id") || enrolment_files(data).may_exist()) && file == installed_config &&
                         given.text("data").empty() && given.text("no_start").empty() && can_control_service();
-  const Status applied = plan->inputs.empty() && password_file.empty() ? Status(Ok{}) : apply_new_inputs(restarts);
-  if (plan->missed.empty()) return applied;
-  fmt::print("\n{}", plan->missed);
+  const Status applied = plan.inputs.empty() && password_file.empty() ? Status(Ok{}) : apply_new_inputs(restarts);
+  if (plan.missed.empty()) return applied;
+  fmt::print("\n{}", plan.missed);
   return applied ? Status(Error{Code::io, "some senders are missed or share a key; see above"}) : applied;
 }
 

@@ -66,18 +66,16 @@ Result<FreePages> list_free_pages(PageFile& file, std::int64_t from) {
 
 Result<std::optional<std::int64_t>> wipe_free_pages(Database& database, std::int64_t from) {
   // Only after a whole checkpoint does the file have the present list.
-  const auto is_partial = database.pragma("PRAGMA wal_checkpoint(FULL)"),
-             page_bytes = database.pragma("PRAGMA page_size");
-  TRY(is_partial);
+  const auto is_partial =
+      TAKE(database.pragma("PRAGMA wal_checkpoint(FULL)"), page_bytes = database.pragma("PRAGMA page_size"));
   TRY(page_bytes);
-  if (*is_partial != 0) return std::optional(from);
+  if (is_partial != 0) return std::optional(from);
   TRY(database.execute("PRAGMA shrink_memory"));  // A cached trunk would bring its remains back.
   PageFile file(database, *page_bytes);
-  const auto found = list_free_pages(file, from);
-  TRY(found);
-  for (const auto& [page, kept] : found->kept_bytes) TRY(file.wipe(page, kept));
-  if (!found->kept_bytes.empty()) TRY(sync_main_file(database));
-  return found->next;
+  const auto found = TAKE(list_free_pages(file, from));
+  for (const auto& [page, kept] : found.kept_bytes) TRY(file.wipe(page, kept));
+  if (!found.kept_bytes.empty()) TRY(sync_main_file(database));
+  return found.next;
 }
 
 }  // namespace edgelog::agent

@@ -12,17 +12,16 @@ constexpr std::size_t receipt_key_bytes = 8, receipt_bytes = 12;
 // Calls `use` for each row whose checksum fits. Its `columns` are numbered from 1.
 template <class Use>
 Status each_intact_row(Database& database, const char* table, const char* columns, Use use) {
-  auto exists = database.pragma(fmt::format("SELECT count(*) FROM sqlite_master WHERE name = '{}'", table).c_str());
-  if (!exists) return std::move(exists).error();
-  if (*exists == 0) return Ok{};
-  auto select = database.prepare(fmt::format("SELECT crc = row_crc({0}), {0} FROM {1} ORDER BY 2", columns, table));
-  if (!select) return std::move(select).error();
+  auto exists =
+      TAKE(database.pragma(fmt::format("SELECT count(*) FROM sqlite_master WHERE name = '{}'", table).c_str()));
+  if (exists == 0) return Ok{};
+  auto select =
+      TAKE(database.prepare(fmt::format("SELECT crc = row_crc({0}), {0} FROM {1} ORDER BY 2", columns, table)));
   while (true) {
-    auto row = select->step();
-    if (!row) return std::move(row).error();
-    if (!*row) return Ok{};
-    if (select->integer(0) != 0)
-      use(*select);
+    auto row = TAKE(select.step());
+    if (!row) return Ok{};
+    if (select.integer(0) != 0)
+      use(select);
     else
       LOG(warning, "local log: skipping a damaged row of the table {}", table);
   }
@@ -42,9 +41,8 @@ template <class... Values>
 Status InputTables::run(const char* sql, Values... values) {
   Statement& statement = prepared_[sql];
   if (statement.handle() == nullptr) {
-    auto fresh = database_.prepare(sql);
-    TRY(fresh);
-    statement = std::move(*fresh);
+    auto fresh = TAKE(database_.prepare(sql));
+    statement = std::move(fresh);
   }
   [[maybe_unused]] int index = 0;
   (statement.bind(++index, values), ...);

@@ -61,22 +61,18 @@ bool decode_times(Bytes bytes, TimesRow& row) {
 
 Status write_times(Database& database, const TimesRow& row) {
   TRY(database.execute("CREATE TABLE IF NOT EXISTS times (id INTEGER PRIMARY KEY, row BLOB, crc INTEGER)"));
-  auto put = database.prepare("INSERT OR REPLACE INTO times VALUES (1, ?1, row_crc(?1))");
-  TRY(put);
+  auto put = TAKE(database.prepare("INSERT OR REPLACE INTO times VALUES (1, ?1, row_crc(?1))"));
   const Buffer bytes = encode_times(row);
-  return put->bind(1, Bytes(bytes)).run();
+  return put.bind(1, Bytes(bytes)).run();
 }
 
 Status read_times(Database& database, TimesRow& out) {
-  const auto exists = database.pragma("SELECT count(*) FROM sqlite_master WHERE name = 'times'");
-  TRY(exists);
-  if (*exists == 0) return Ok{};
-  auto select = database.prepare("SELECT row, crc = row_crc(row) FROM times");
-  TRY(select);
-  const auto found = select->step();
-  TRY(found);
+  const auto exists = TAKE(database.pragma("SELECT count(*) FROM sqlite_master WHERE name = 'times'"));
+  if (exists == 0) return Ok{};
+  auto select = TAKE(database.prepare("SELECT row, crc = row_crc(row) FROM times"));
+  const auto found = TAKE(select.step());
   TimesRow row;
-  if (!*found || select->integer(1) == 0 || !decode_times(select->blob(0), row))
+  if (!found || select.integer(1) == 0 || !decode_times(select.blob(0), row))
     return Error{Code::corrupt, "log: a malformed row in table times"};
   out = std::move(row);
   return Ok{};

@@ -94,9 +94,8 @@ Result<Consent> read_consent(const std::string& path) {
   if (!io::file_exists(path)) return Error{Code::not_found, "this site has not consented to upgrades"};
   TRY(check_owner(folder_of(path)));
   TRY(check_owner(path));
-  const auto text = io::read_file(path);
-  TRY(text);
-  return decode_consent(*text, path);
+  const auto text = TAKE(io::read_file(path));
+  return decode_consent(text, path);
 }
 
 std::vector<enrol::Key> keys_of_root(const std::string& path) {

@@ -20,10 +20,9 @@ namespace edgelog::upgrade {
 namespace {
 
 Result<Files> files_in(const std::string& folder, const std::string& digest) {
-  const auto found = release::digest_of_folder(folder);
-  TRY(found);
-  if (found->sha256 != digest) return Error{Code::corrupt, "its files are not those that were signed"};
-  return Files{folder, digest, found->bytes};
+  const auto found = TAKE(release::digest_of_folder(folder));
+  if (found.sha256 != digest) return Error{Code::corrupt, "its files are not those that were signed"};
+  return Files{folder, digest, found.bytes};
 }
 
 // The kernel may keep files in memory for years, while their sectors fail.
@@ -92,12 +91,11 @@ Status Copies::repair_state(const State& state) const {
 }
 
 Result<Files> Copies::check(Role role, const fleet::Version& version, const std::string& signed_release) const {
-  const auto wanted = open_release(role == Role::good ? keys_ : keys_.first(1), signed_release);
-  TRY(wanted);
-  if (wanted->version != version) return Error{Code::invalid, "its release is of another version"};
-  auto first = files_in(first_.at(name_of(version)), wanted->sha256);
+  const auto wanted = TAKE(open_release(role == Role::good ? keys_ : keys_.first(1), signed_release));
+  if (wanted.version != version) return Error{Code::invalid, "its release is of another version"};
+  auto first = files_in(first_.at(name_of(version)), wanted.sha256);
   if (first || role != Role::good) return first;
-  auto spare = files_in(spare_.at(name_of(version)), wanted->sha256);
+  auto spare = files_in(spare_.at(name_of(version)), wanted.sha256);
   if (spare) return spare;
   return Error{Code::corrupt, fmt::format("{}; of its spare copy: {}", first.error().what, spare.error().what)};
 }
@@ -151,9 +149,8 @@ Status Copies::check_rehearsal(const State& state) const {
   const auto offer = spare_.offer();
   if (!offer || offer->version != state.version || offer->serial < state.serial)
     return Error{Code::invalid, "it has written no offer that the launcher understands"};
-  const auto wanted = open_release(keys_.first(1), offer->release);
-  TRY(wanted);
-  TRY(files_in(spare_.at(name_of(state.version)), wanted->sha256));
+  const auto wanted = TAKE(open_release(keys_.first(1), offer->release));
+  TRY(files_in(spare_.at(name_of(state.version)), wanted.sha256));
   return Ok{};
 }
 

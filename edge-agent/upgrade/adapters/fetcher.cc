@@ -25,9 +25,8 @@ constexpr const char* no_room = "events needed its room on the disk";
 
 // Code::closed: the download is not the one that was ordered, so fetching it again may help.
 Status verify_and_unpack(const release::UnpackPaths& paths, const std::string& hash, const release::TreeDigest& files) {
-  const auto found = hash_of(paths.download);
-  TRY(found);
-  if (*found != hash) return Error{Code::closed, "its download was damaged"};
+  const auto found = TAKE(hash_of(paths.download));
+  if (found != hash) return Error{Code::closed, "its download was damaged"};
   TRY(make_durable(paths.download));
   return release::unpack_to_folder(paths, files);
 }
@@ -101,14 +100,13 @@ void Fetcher::trust(enrol::Key authority) {
 Status Fetcher::check_order() {
   if (!key_) return Error{Code::invalid, "upgrades were switched off at the site"};
   if (!site_.launch.obstacle.empty()) return Error{Code::invalid, site_.launch.obstacle};
-  auto opened = open_release({&*key_, 1}, taken_->order.signed_release);
-  TRY(opened);
-  if (!is_newer(opened->version, site_.version))
+  auto opened = TAKE(open_release({&*key_, 1}, taken_->order.signed_release));
+  if (!is_newer(opened.version, site_.version))
     return Error{Code::invalid,
                  fmt::format("it is not newer than version {}, which the site runs", site_.version.number)};
   if (const std::string& wanted = taken_->order.download.base; !wanted.empty() && wanted != base())
     return Error{Code::invalid, "its download is a difference to other files than the site has; repeat the command"};
-  release_ = std::move(*opened);
+  release_ = std::move(opened);
   return Ok{};
 }
 

@@ -91,10 +91,9 @@ Status switch_on(const SiteFiles& site, const std::string& key_file) {
   if (key_file.empty() && consent.keys.empty())
     return Error{Code::invalid, "name the public half of your release key with --key FILE"};
   if (!key_file.empty()) {
-    const auto key = read_public_key(key_file);
-    TRY(key);
-    std::erase_if(consent.keys, [&](const enrol::Key& known) { return known.public_pem() == key->public_pem(); });
-    consent.keys.insert(consent.keys.begin(), *key);
+    const auto key = TAKE(read_public_key(key_file));
+    std::erase_if(consent.keys, [&](const enrol::Key& known) { return known.public_pem() == key.public_pem(); });
+    consent.keys.insert(consent.keys.begin(), key);
   }
   TRY(check_site(site));
   return write_consent(site.consent, consent);

@@ -291,9 +291,8 @@ class Operator {
     if (file != nullptr)
       TRY(read_file([&outline](const restore::Frame& frame, std::int64_t) { return outline.add(frame); }));
     restore::BucketAccess access{direct_, Prng(random_.next()), 1};
-    const auto findings = restore::survey(access, file != nullptr ? &outline : nullptr, "");
-    if (!findings) return findings.error();
-    const restore::Sources sources{file != nullptr ? &outline : nullptr, &*findings};
+    const auto findings = TAKE(restore::survey(access, file != nullptr ? &outline : nullptr, ""));
+    const restore::Sources sources{file != nullptr ? &outline : nullptr, &findings};
     const std::string generation = tier::generation_name(target.wall(), random_.next());
     restore::Plan plan = restore::make_plan(sources, choices, generation);
     if (!plan.conflicts.empty()) {

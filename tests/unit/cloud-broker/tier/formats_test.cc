@@ -23,12 +23,10 @@ Run run_of(std::int64_t base, int batches) {
 }
 
 Status read_whole(const Entry& entry, const Buffer& stored, Buffer& batches) {
-  const auto reader = ObjectReader::open(entry, stored);
-  if (!reader) return reader.error();
-  for (std::size_t block = 0; block < reader->blocks(); ++block) {
-    const auto run = reader->run(block);
-    if (!run) return run.error();
-    append(batches, run->batches);
+  const auto reader = TAKE(ObjectReader::open(entry, stored));
+  for (std::size_t block = 0; block < reader.blocks(); ++block) {
+    const auto run = TAKE(reader.run(block));
+    append(batches, run.batches);
   }
   return Ok{};
 }

@@ -39,9 +39,8 @@ class MemoryBucket : public bucket::Bucket {
     return bucket::Object{range ? bytes.substr(std::min(range->offset, bytes.size()), range->length) : bytes, info};
   }
   Answer<bucket::Info> head(std::string_view key, const bucket::Limits& limits) override {
-    const auto object = MemoryBucket::get(key, {}, limits);
-    if (!object) return object.error();
-    return object->info;
+    const auto object = TAKE(MemoryBucket::get(key, {}, limits));
+    return object.info;
   }
   Answer<bucket::Page> list(std::string_view prefix, std::string_view, const bucket::Limits&) override {
     ++requests;
@@ -98,10 +97,9 @@ inline void tidy_up(TopicTable& table, WallMillis now) {
 }
 
 inline Status append_file(std::string_view file, const Columns& columns, Rows& rows) {
-  const auto footer = parquet::read_footer(file, columns);
-  if (!footer) return footer.error();
-  for (const parquet::Group& group : footer->groups)
-    TRY(parquet::read_group(file.substr(std::min(group.offset, file.size()), group.bytes), *footer, group, columns,
+  const auto footer = TAKE(parquet::read_footer(file, columns));
+  for (const parquet::Group& group : footer.groups)
+    TRY(parquet::read_group(file.substr(std::min(group.offset, file.size()), group.bytes), footer, group, columns,
                             rows));
   return Ok{};
 }
@@ -109,14 +107,12 @@ inline Status append_file(std::string_view file, const Columns& columns, Rows& r
 // The offsets of the rows in a version's current snapshot.
 inline Result<std::multiset<std::int64_t>> offsets_in(MemoryBucket& bucket, const Metadata& metadata) {
   const Folder folder{&bucket, "t"};
-  const auto contents = folder.read_contents(metadata);
-  if (!contents) return contents.error();
+  const auto contents = TAKE(folder.read_contents(metadata));
   Rows rows;
-  for (const auto& manifest : contents->manifests)
+  for (const auto& manifest : contents.manifests)
     for (const DataFile& file : manifest->files) {
-      const auto bytes = folder.get(file.name);
-      if (!bytes) return bytes.error();
-      TRY(append_file(*bytes, metadata.columns, rows));
+      const auto bytes = TAKE(folder.get(file.name));
+      TRY(append_file(bytes, metadata.columns, rows));
     }
   const auto& offsets = rows.cells(fixed::offset).values;
   return std::multiset<std::int64_t>(offsets.begin(), offsets.end());

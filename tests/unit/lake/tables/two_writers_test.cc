@@ -136,10 +136,9 @@ class SimulatedWriter : public bucket::Bucket {
     TRY(table.obey(scene_.requests, scene_.now));
     if (table.committed().erased.size() > obeyed) TRY(table.purge(scene_.now));
     if (table.has_pending()) return table.commit(scene_.now);
-    const auto busy = table.tidy(scene_.now);
-    if (!busy) return busy.error();
-    idle_ = !*busy;
-    scene_.merges += *busy && table.table().metadata().snapshots.back().operation == "replace" ? 1 : 0;
+    const auto busy = TAKE(table.tidy(scene_.now));
+    idle_ = !busy;
+    scene_.merges += busy && table.table().metadata().snapshots.back().operation == "replace" ? 1 : 0;
     return Ok{};
   }
 
