@@ -1,4 +1,5 @@
-cmake_minimum_required(VERSION 3.25)
+cmake_minimum_required(VERSION 3.31...4.4)  # 3.31 is Debian 13's, with which the agent is cross-compiled.
+include(cmake/toolchain.cmake)
 project(edgelog VERSION 0.10.0 LANGUAGES C CXX)
 
 set(CMAKE_CXX_STANDARD 23)
@@ -15,6 +16,7 @@ option(EDGELOG_WERROR "treat warnings as errors" OFF)
 set(EDGELOG_HOT_FLAGS "" CACHE STRING "more compiler flags for the folders marked HOT")
 set(EDGELOG_SANITIZE "" CACHE STRING "what goes to -fsanitize=, empty for none")
 
+include(cmake/runtime.cmake)
 include(cmake/debian_only.cmake)
 include(cmake/packages.cmake)
 include(cmake/compiler.cmake)

@@ -53,11 +53,5 @@ foreach(folder /usr/local/lib /usr/local/lib/${CMAKE_LIBRARY_ARCHITECTURE} ${fol
 endforeach()
 edgelog_shadows(shadows ${debian_libraries} ${local_libraries})
 if(shadows)
-  # Unlike RUNPATH, RPATH comes before LD_LIBRARY_PATH and also applies to the libraries' own dependencies.
-  # A newer compiler's own libstdc++ must still come first.
-  execute_process(COMMAND ${CMAKE_CXX_COMPILER} -print-file-name=libstdc++.so.6 OUTPUT_VARIABLE runtime
-    OUTPUT_STRIP_TRAILING_WHITESPACE)
-  file(REAL_PATH ${runtime} runtime)
-  cmake_path(GET runtime PARENT_PATH runtime)
-  add_link_options(LINKER:--disable-new-dtags,-rpath,${runtime},-rpath,${debian_libraries})
+  add_link_options(LINKER:--disable-new-dtags,-rpath,${debian_libraries})  # after the runtime's own folder
 endif()

@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Every C++ file is as clang-format 19 writes it with .clang-format. --fix (./run fmt) writes it so."""
+"""Every C++ file is as clang-format 22 writes it with .clang-format. --fix (./run fmt) writes it so."""
 import shutil
 import subprocess
 import sys
@@ -8,7 +8,7 @@ import sources
 
 
 def clang_format(root, files, *more):
-    program = sources.tool('clang-format-19')
+    program = sources.tool('clang-format-22')
     size = 16
     chunks = [list(map(str, files[i:i + size])) for i in range(0, len(files), size)]
     return sources.parallel(lambda chunk: subprocess.run([program, *more, *chunk], cwd=root, capture_output=True, text=True),

@@ -131,7 +131,7 @@ def narrowed(root: Path, unit: Path, wanted: set[Path]) -> Path | None:
 
 
 def check(root: Path) -> list[str]:
-    tidy = sources.tool('clang-tidy-22', 'clang-tidy-19', 'clang-tidy')
+    tidy = sources.tool('clang-tidy-22')
     rules = subprocess.check_output([tidy, '--version']) + f'{FLAGS}{CONFIG}'.encode() + (root / '.clang-tidy').read_bytes()
     bounded = changes.bounded_in_complexity(root)
     files = new_files.new_files(root, '.cc')
