@@ -205,14 +205,13 @@ Result<Act> plan_unmute(Visit& visit, const Object& form) {
 
 // The trail holds no device's name, since it may be a person's.
 Result<Act> plan_name(Visit& visit, const Object& form) {
-  const auto name = TAKE(line_of(form, "name", name_characters_max), room = line_of(form, "room", name_characters_max));
-  TRY(room);
+  const auto name = TAKE(line_of(form, "name", name_characters_max));
+  const auto room = TAKE(line_of(form, "room", name_characters_max));
   const auto row = TAKE(device_of(visit, form));
   const std::string key = std::string(name_prefix) + row.key();
-  if (name.empty() && room->empty())
+  if (name.empty() && room.empty())
     return Act{devices_topic, key, std::nullopt, "removed a name and room", "Removed the name and the room."};
-  return Act{devices_topic, key, name_row(row.site, {name, *room}, visit.visitor.name), "set a name and room",
-             "Saved."};
+  return Act{devices_topic, key, name_row(row.site, {name, room}, visit.visitor.name), "set a name and room", "Saved."};
 }
 
 Result<Act> plan_limit(Visit& visit, const Object& form) {

@@ -78,17 +78,17 @@ bool has_staging(const Path& folder) { return io::file_exists(folder / staging_n
 
 Result<Path> swap_in_staged(const Path& folder, const std::string& stamp, const std::string& keystone) {
   const Path staging = folder / staging_name;
-  auto old_names = TAKE(content_of(folder), new_names = content_of(staging));
-  if (!new_names) return new_names.error();
+  auto old_names = TAKE(content_of(folder));
+  auto new_names = TAKE(content_of(staging));
   std::ranges::stable_partition(old_names, [&](const std::string& name) { return name == keystone; });
-  std::ranges::stable_partition(*new_names, [&](const std::string& name) { return name != keystone; });
+  std::ranges::stable_partition(new_names, [&](const std::string& name) { return name != keystone; });
   std::string aside;
   if (!old_names.empty()) {
     aside = folder / (std::string(replaced_prefix) + stamp + "-XXXXXX");
     if (::mkdtemp(aside.data()) == nullptr) return io::system_error("create", aside);
     TRY(move_entries(old_names, folder, aside));
   }
-  TRY(move_entries(*new_names, staging, folder));
+  TRY(move_entries(new_names, staging, folder));
   abandon_staging(folder);
   return Path(aside);
 }

@@ -166,8 +166,8 @@ Result<applying::Folder> folder_with_connections(const Call& call, const applyin
 }
 
 Status apply_command(Call& call) {
-  const auto trial = TAKE(duration_flag(call, "trial", "5m"), wait = duration_flag(call, "wait", "10m"));
-  TRY(wait);
+  const auto trial = TAKE(duration_flag(call, "trial", "5m"));
+  const auto wait = TAKE(duration_flag(call, "wait", "10m"));
   const applying::Hooks hooks = hooks_of(call);
   if (io::file_exists(fmt::format("{}/etc/edgelog/{}", call.text("root"), worker::pause_file)))
     return Error{Code::locked, fmt::format("this server is {}", worker::pause_reason)};
@@ -178,7 +178,7 @@ Status apply_command(Call& call) {
   TRY(call.connect());
   const applying::Installation installation{call.cluster(), call.text("root"), authority};
   return apply_folder(call, {folder, installation, hooks},
-                      {signer, trial, *wait, call.has("allow-idle"), call.has("allow-loss"), call.has("json")});
+                      {signer, trial, wait, call.has("allow-idle"), call.has("allow-loss"), call.has("json")});
 }
 
 Status pull_command(Call& call) {

@@ -50,13 +50,13 @@ Result<backup::RestoreOptions> restore_options(const Call& call) {
   if (call.words.empty() ? call.has("join") == call.has("take-over") : call.has("join"))
     return Error{Code::invalid,
                  "restore expects a file or a bucket, or --take-over, or --join; see edgelog restore --help"};
-  const auto root = TAKE(folder_flag(call, "root", "/"), data = folder_flag(call, "data", ""));
-  if (!data) return data.error();
+  const auto root = TAKE(folder_flag(call, "root", "/"));
+  const auto data = TAKE(folder_flag(call, "data", ""));
   std::int64_t node = -1;
   TRY(call.number("node", node, {0, 1'000'000}));
   backup::RestoreOptions options{call.words.empty() ? "" : call.words[0],
                                  root,
-                                 *data,
+                                 data,
                                  node < 0 ? std::nullopt : std::optional(NodeId{static_cast<std::int32_t>(node)}),
                                  {.take_over = call.has("take-over")}};
   TRY(read_source(call, options));

@@ -110,8 +110,8 @@ Status fleet_sign(Call& call) {
 Status fleet_upgrade(Call& call) {
   if (call.has("withdraw")) return withdraw_upgrades(call);
   if (call.words.empty()) return Error{Code::invalid, "expected the archives of the new version, or --withdraw"};
-  const auto trial = TAKE(duration_flag(call, "trial", "5m"), timeout = duration_flag(call, "wait", "10m"));
-  TRY(timeout);
+  const auto trial = TAKE(duration_flag(call, "trial", "5m"));
+  const auto timeout = TAKE(duration_flag(call, "wait", "10m"));
   const auto archives = TAKE(read_upgrade_archives(call.words));
   const std::string& version = archives.newest.front().release.version.number;
   call.concerned = "version " + version;
@@ -137,7 +137,7 @@ Status fleet_upgrade(Call& call) {
   } else {
     if (!plan.sites.empty() && !call.has("yes"))
       TRY(confirm("A site that has passed its trial cannot be sent back to an older version.", version));
-    TRY(roll_out_upgrade(plan, {call.cluster(), log, signer, trial, *timeout}, call.has("allow-idle"), tally));
+    TRY(roll_out_upgrade(plan, {call.cluster(), log, signer, trial, timeout}, call.has("allow-idle"), tally));
   }
   call.exit_code = tally.finish();
   return Ok{};

@@ -43,9 +43,9 @@ Status TopicFollower::skip_to_end() {
 }
 
 Status TopicFollower::read_on(const Reader::Visit& visit) {
-  const auto end = TAKE(offset_at(at_end), first = next_ < 0 ? offset_at(at_start) : Result<std::int64_t>(next_));
-  TRY(first);
-  for (Range range{PartitionIndex{0}, next_ = *first, end}; range.size() > 0; next_ = range.from)
+  const auto end = TAKE(offset_at(at_end));
+  const auto first = TAKE(next_ < 0 ? offset_at(at_start) : Result<std::int64_t>(next_));
+  for (Range range{PartitionIndex{0}, next_ = first, end}; range.size() > 0; next_ = range.from)
     TRY(cluster_.retrying([&] { return reader_.read_some(topic_, range, visit); }));
   return Ok{};
 }

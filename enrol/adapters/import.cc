@@ -31,9 +31,9 @@ Result<Authority> import_authority(const std::string& folder) {
     return Error{Code::invalid, folder +
                                     " has ca.pem but no ca.key: import on the server that has the CA's key, and "
                                     "let this one join it"};
-  const auto key = TAKE(io::read_file(folder + "/ca.key"), certificate = io::read_file(folder + "/ca.pem"));
-  TRY(certificate);
-  const auto authority = Authority::from_pem(key, *certificate);
+  const auto key = TAKE(io::read_file(folder + "/ca.key"));
+  const auto certificate = TAKE(io::read_file(folder + "/ca.pem"));
+  const auto authority = Authority::from_pem(key, certificate);
   if (!authority) return Error{Code::invalid, fmt::format("{}: {}", folder, authority.error().what)};
   return authority->with_unlimited_dates();
 }
@@ -77,7 +77,8 @@ Origin new_server_credentials() {
 }
 
 Result<Origin> import_origin(const std::string& folder) {
-  const auto conf = TAKE(io::read_file(folder + "/mosquitto.conf"), acl = io::read_file(folder + "/acl"));
+  const auto conf = TAKE(io::read_file(folder + "/mosquitto.conf"));
+  const auto acl = io::read_file(folder + "/acl");
   const auto authority = TAKE(import_authority(folder));
   TRY(acl);
   TRY(checked_rules(*acl, folder + "/acl"));

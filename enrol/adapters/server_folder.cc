@@ -88,9 +88,9 @@ Result<std::unique_ptr<ServerFolder>> ServerFolder::open(const std::string& fold
                                               "`edgelog-enrol init HOST`",
                                               folder)};
   TRY(own);
-  const auto key = TAKE(io::read_file(folder + "/ca.key"), certificate = io::read_file(folder + "/ca.pem"));
-  TRY(certificate);
-  auto authority = Authority::from_pem(key, *certificate);
+  const auto key = TAKE(io::read_file(folder + "/ca.key"));
+  const auto certificate = TAKE(io::read_file(folder + "/ca.pem"));
+  auto authority = Authority::from_pem(key, certificate);
   if (!authority) return Error{Code::invalid, fmt::format("{}: {}", folder, authority.error().what)};
   const Form fields = Form::parse(own->substr(0, own->find('\n')));
   return std::unique_ptr<ServerFolder>(new ServerFolder(folder, fields, std::move(*authority), key));

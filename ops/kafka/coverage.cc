@@ -13,9 +13,9 @@ Status read_into_ledger(Cluster& cluster, std::string_view name, Offsets& next, 
                         void (CoverageLedger::*add)(const EventView&)) {
   const std::string topic(name);
   if (!cluster.topic(topic)) return Ok{};
-  const auto starts = TAKE(offsets_at(cluster, topic, at_start), ends = offsets_at(cluster, topic, at_end));
-  TRY(ends);
-  next.resize(std::min(starts.size(), ends->size()));
+  const auto starts = TAKE(offsets_at(cluster, topic, at_start));
+  const auto ends = TAKE(offsets_at(cluster, topic, at_end));
+  next.resize(std::min(starts.size(), ends.size()));
   Reader reader(cluster);
   const auto visit = [&](const EventView& record) {
     (ledger.*add)(record);
@@ -23,7 +23,7 @@ Status read_into_ledger(Cluster& cluster, std::string_view name, Offsets& next, 
   };
   for (std::size_t i = 0; i < next.size(); ++i) {
     if (name == uplink::gaps_topic && starts[i] > 0) ledger.note_expired_gaps();
-    Range range{PartitionIndex{static_cast<std::int32_t>(i)}, std::max(next[i], starts[i]), (*ends)[i]};
+    Range range{PartitionIndex{static_cast<std::int32_t>(i)}, std::max(next[i], starts[i]), ends[i]};
     while (range.size() > 0) TRY(reader.read_retrying(topic, range, visit));
     next[i] = range.from;
   }

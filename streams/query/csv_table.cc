@@ -123,7 +123,8 @@ Status read_csv(const TableSpec& spec, const std::function<DateUse(std::string_v
   form.short_rows = true;
   for (const Field& field : spec.fields) form.wanted.push_back(field.name);
   const auto open = [&] { return csv::TableFile::open({spec.file, nullptr}, form, encoding ? &*encoding : nullptr); };
-  auto first = TAKE(open(), second = open());
+  auto first = TAKE(open());
+  auto second = open();
   if (!second || first.columns() != second->columns()) return Error{Code::io, spec.file + " changed while it was read"};
 
   const csv::Decimal declared = spec.decimal == "," ? csv::Decimal::comma : csv::Decimal::point;

@@ -84,16 +84,16 @@ Status adopt_servers(RenewalOptions& options, const enrol::Form& answer) {
 }
 
 Result<Renewed> renew(RenewalOptions options) {
-  const auto own = TAKE(read_certificate(options.tls.certificate_file), ca = read_certificate(options.tls.ca_file));
-  TRY(ca);
-  const auto answer = TAKE(ask_any(options.services, renewal_request(options, own, *ca), *ca, options.proxy));
+  const auto own = TAKE(read_certificate(options.tls.certificate_file));
+  const auto ca = TAKE(read_certificate(options.tls.ca_file));
+  const auto answer = TAKE(ask_any(options.services, renewal_request(options, own, ca), ca, options.proxy));
   const auto renewed = enrol::Certificate::from_pem(answer.text("certificate"));
   const auto issuer = enrol::Certificate::from_pem(answer.text("ca"));
   if (!renewed || !issuer || renewed->key().fingerprint() != own.key().fingerprint() ||
       !renewed->is_signed_by(issuer->key()))
     return Error{Code::corrupt, "the service sent no certificate for the key of " + options.tls.certificate_file};
   // The CA comes first: after a power cut, only servers that know both CAs then answer.
-  const auto has_moved = TAKE(replace_certificate(options.tls.ca_file, *ca, issuer->pem()));
+  const auto has_moved = TAKE(replace_certificate(options.tls.ca_file, ca, issuer->pem()));
   if (has_moved) LOG(info, "this site now trusts \"{}\", in place of its former CA", issuer->name());
   const auto replaced = TAKE(replace_certificate(options.tls.certificate_file, own, renewed->pem()));
   TRY(adopt_servers(options, answer));

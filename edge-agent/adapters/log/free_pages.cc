@@ -66,12 +66,11 @@ Result<FreePages> list_free_pages(PageFile& file, std::int64_t from) {
 
 Result<std::optional<std::int64_t>> wipe_free_pages(Database& database, std::int64_t from) {
   // Only after a whole checkpoint does the file have the present list.
-  const auto is_partial =
-      TAKE(database.pragma("PRAGMA wal_checkpoint(FULL)"), page_bytes = database.pragma("PRAGMA page_size"));
-  TRY(page_bytes);
+  const auto is_partial = TAKE(database.pragma("PRAGMA wal_checkpoint(FULL)"));
+  const auto page_bytes = TAKE(database.pragma("PRAGMA page_size"));
   if (is_partial != 0) return std::optional(from);
   TRY(database.execute("PRAGMA shrink_memory"));  // A cached trunk would bring its remains back.
-  PageFile file(database, *page_bytes);
+  PageFile file(database, page_bytes);
   const auto found = TAKE(list_free_pages(file, from));
   for (const auto& [page, kept] : found.kept_bytes) TRY(file.wipe(page, kept));
   if (!found.kept_bytes.empty()) TRY(sync_main_file(database));

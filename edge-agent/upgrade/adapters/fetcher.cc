@@ -100,7 +100,8 @@ void Fetcher::trust(enrol::Key authority) {
 Status Fetcher::check_order() {
   if (!key_) return Error{Code::invalid, "upgrades were switched off at the site"};
   if (!site_.launch.obstacle.empty()) return Error{Code::invalid, site_.launch.obstacle};
-  auto opened = TAKE(open_release({&*key_, 1}, taken_->order.signed_release));
+  const auto& signed_release = taken_->order.signed_release;
+  auto opened = TAKE(open_release({&*key_, 1}, signed_release));
   if (!is_newer(opened.version, site_.version))
     return Error{Code::invalid,
                  fmt::format("it is not newer than version {}, which the site runs", site_.version.number)};
