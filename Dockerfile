@@ -1,5 +1,9 @@
 # Three stages on one Debian: `docker build .`, or with --build-arg DEBIAN=trixie-slim.
 ARG DEBIAN=bookworm-slim
+# ./run fetches GCC 16 and CMake 4.4 with it. Any image that has /bin/micromamba serves.
+ARG MICROMAMBA=mambaorg/micromamba:2
+
+FROM ${MICROMAMBA} AS micromamba
 
 # Keeps what the compiler reads, so that a change to a script or a page does not compile everything again.
 FROM debian:${DEBIAN} AS sources
@@ -9,6 +13,7 @@ RUN cd /src && rm -r deploy examples/*/ && find . \( -name '*.py' -o -name '*.ja
 FROM debian:${DEBIAN} AS build
 WORKDIR /src
 # The packages alone first: this layer stays while only sources change.
+COPY --from=micromamba /bin/micromamba /usr/local/bin/
 COPY run ./
 COPY tools/run tools/run
 RUN ./run packages base
@@ -35,6 +40,7 @@ RUN groupadd --system --gid 901 edgelog-admin && number=902 \
 RUN cd /for && install -d -o edgelog -g edgelog mqtt broker gateway console watch streams connect overheating who-is-in \
       agent-1 agent-2 agent-3 site-1 site-2 site-3 devices-1 devices-2 devices-3
 COPY --from=build /src/build/package/bin/ /usr/local/bin/
+COPY --from=build /src/build/package/lib/ /usr/local/lib/
 COPY deploy/ /opt/edgelog/deploy/
 COPY setup/ /opt/edgelog/setup/
 COPY examples/ /opt/edgelog/examples/

@@ -41,6 +41,8 @@ function(edgelog_program name main)
   edgelog_compile(${name} optimised ${CMAKE_SOURCE_DIR}/${main})
   target_link_libraries(${name} PRIVATE edgelog_flags ${ARG_DEPENDS})
   set_target_properties(${name} PROPERTIES RUNTIME_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR}/bin)
+  # Each Debian package brings its own C++ runtime, so that it installs from a single file; see debian/rules.
+  target_link_options(${name} BEFORE PRIVATE "LINKER:-rpath,$ORIGIN/../lib/edgelog/${name}")
   add_dependencies(programs ${name})
   if(NOT name MATCHES "^edgelog-(connect|enrol)$")
     add_dependencies(demo ${name})

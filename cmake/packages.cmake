@@ -31,7 +31,7 @@ else()
 endif()
 find_library(SNAPPY_LIBRARY snappy REQUIRED NO_CACHE)
 find_library(DEFLATE_LIBRARY deflate REQUIRED NO_CACHE)
-find_library(CCTZ_LIBRARY cctz REQUIRED NO_CACHE)  # time zones; C++20's own are younger than Debian 12's GCC
+find_library(CCTZ_LIBRARY cctz REQUIRED NO_CACHE)  # time zones; unlike std::chrono, it obeys TZDIR
 find_library(PAHO_CPP_LIBRARY paho-mqttpp3 REQUIRED NO_CACHE)
 find_library(PAHO_C_LIBRARY paho-mqtt3as REQUIRED NO_CACHE)
 find_package(simdjson REQUIRED)

@@ -1,6 +1,6 @@
 # Checks the compiler's version, and gives the programs the C++ runtime that they were compiled for.
 include(CheckCXXSourceCompiles)
-if(EDGELOG_AGENT_ONLY)
+if(CMAKE_CROSSCOMPILING)
   set(oldest_gcc 14)  # Debian 13 has no newer cross compiler for ARM.
 else()
   set(oldest_gcc 16)
@@ -12,22 +12,23 @@ if(NOT EDGELOG_HAS_LIBSTDCXX_${oldest_gcc}
   message(FATAL_ERROR "edgelog needs GCC ${oldest_gcc}, or clang 22 with that GCC's libstdc++; found ${CMAKE_CXX_COMPILER_ID} "
     "${CMAKE_CXX_COMPILER_VERSION}. ./run build finds or fetches them.")
 endif()
-if(EDGELOG_AGENT_ONLY)
-  return()  # An archive bundles all of its libraries.
+if(CMAKE_CROSSCOMPILING)
+  return()  # That compiler is Debian's own, and so is its runtime.
 endif()
 
 # Debian's runtime is older. Programs load ours from ../lib/edgelog, in a build folder as in an installation.
-file(MAKE_DIRECTORY ${CMAKE_BINARY_DIR}/lib/edgelog)
+set(runtime ${CMAKE_BINARY_DIR}/lib/edgelog)
+file(MAKE_DIRECTORY ${runtime})
 foreach(name libgcc_s.so.1 libstdc++.so.6)
   execute_process(COMMAND ${CMAKE_CXX_COMPILER} ${CMAKE_CXX_FLAGS_INIT} -print-file-name=${name} OUTPUT_VARIABLE library
     OUTPUT_STRIP_TRAILING_WHITESPACE COMMAND_ERROR_IS_FATAL ANY)
-  file(REAL_PATH ${library} library)
-  file(COPY_FILE ${library} ${CMAKE_BINARY_DIR}/lib/edgelog/${name} ONLY_IF_DIFFERENT)
-  install(FILES ${CMAKE_BINARY_DIR}/lib/edgelog/${name} DESTINATION lib/edgelog COMPONENT programs)
+  # A running program keeps the file that it has loaded.
+  execute_process(COMMAND strip --strip-unneeded -o ${runtime}/draft ${library} COMMAND_ERROR_IS_FATAL ANY)
+  file(RENAME ${runtime}/draft ${runtime}/${name})
+  install(FILES ${runtime}/${name} DESTINATION lib/edgelog COMPONENT programs)
 endforeach()
 # Unlike RUNPATH, RPATH comes before LD_LIBRARY_PATH and also applies to the libraries' own dependencies.
 add_link_options("LINKER:--disable-new-dtags,-rpath,$ORIGIN/../lib/edgelog")
 if(EDGELOG_TESTS)  # Some tests copy a program elsewhere.
-  cmake_path(GET library PARENT_PATH runtime_folder)
-  add_link_options(LINKER:-rpath,${runtime_folder})
+  add_link_options(LINKER:-rpath,${runtime})
 endif()

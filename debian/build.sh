@@ -1,6 +1,7 @@
 #!/bin/bash
 # build.sh BIN ARCH OUT: makes the packages of the programs in BIN and puts them into OUT; ./run package calls it.
-# For another architecture than this machine's it makes only the agent's. It works on a copy, so the sources stay clean.
+# For another architecture than this machine's it makes only the agent's. BIN may also be the agent's archive, and
+# DEBIAN_RELEASE then names the Debian that the package is for. It works on a copy, so the sources stay clean.
 # build.sh --time prints the time that the version contains: the last commit's, so that later sources are an upgrade.
 set -euo pipefail
 tree=$(dirname "$(readlink -f "$0")")/..
@@ -8,16 +9,21 @@ time=${SOURCE_DATE_EPOCH:-$(git -C "$tree" log -1 --format=%ct 2>/dev/null || da
 if [ "$1" = --time ]; then echo "$time"; exit; fi
 bin=$1 arch=$2 out=$3
 
-if [ "$arch" = "$(dpkg --print-architecture)" ] &&
-  ! LD_LIBRARY_PATH=/usr/lib/$(dpkg-architecture -qDEB_HOST_MULTIARCH) "$bin/edgelog-agent" --version >/dev/null; then
-  echo "the programs in $bin do not start with Debian's libraries; build them with Debian's GCC, as ./run package does" >&2
-  exit 1
-fi
-
 stage=$(mktemp -d)
 trap 'rm -rf "$stage"' EXIT
 mkdir "$stage/edgelog"
-cp -rL "$bin" "$stage/edgelog/bin"
+only=()
+[ "$arch" = "$(dpkg --print-architecture)" ] || only=(--host-arch "$arch" --build-profiles=pkg.edgelog.agent)
+if [ -f "$bin" ]; then
+  only=(--host-arch "$arch" --build-profiles=pkg.edgelog.agent)
+  mkdir "$stage/edgelog/archive"
+  tar -x -f "$bin" -C "$stage/edgelog/archive" --strip-components 1
+  cp -r "$stage/edgelog/archive/bin" "$stage/edgelog"
+else
+  cp -rL "$bin" "$stage/edgelog/bin"
+  # The C++ runtime of cmake/runtime.cmake. A cross-compiled agent has none, and uses Debian's.
+  [ ! -d "$bin/../lib/edgelog" ] || install -D -m 644 -t "$stage/edgelog/lib/edgelog" "$bin"/../lib/edgelog/*
+fi
 cp -r "$tree"/{debian,deploy,setup,docs,examples,edge-agent/mappings,edge-agent/bacnet} "$stage/edgelog"
 
 # The manual links to the changelog, and to the exact rules beside the code.
@@ -32,7 +38,7 @@ done
 # `edgelog fleet upgrade` orders two builds of one number by this time.
 echo "built=$time" >"$stage/edgelog/agent.release"
 
-release=$(. /etc/os-release; echo "${VERSION_ID:-0}")
+release=${DEBIAN_RELEASE:-$(. /etc/os-release; echo "${VERSION_ID:-0}")}
 version=$(sed -n 's/^project(edgelog VERSION \([0-9.]*\).*/\1/p' "$tree/CMakeLists.txt")+$(date -ud "@$time" +%Y%m%d.%H%M%S)
 cat >"$stage/edgelog/debian/changelog" <<E2
 edgelog ($version+deb$release) stable; urgency=medium
@@ -42,8 +48,6 @@ edgelog ($version+deb$release) stable; urgency=medium
  -- $(sed -n 's/^Maintainer: //p' "$tree/debian/control")  $(date -uRd "@$time")
 E2
 
-only=()
-[ "$arch" = "$(dpkg --print-architecture)" ] || only=(--host-arch "$arch" --build-profiles=pkg.edgelog.agent)
 (cd "$stage/edgelog" && dpkg-buildpackage --build=binary --no-sign --no-pre-clean --no-check-builddeps "${only[@]}") \
   >"$stage/log" 2>&1 || { tail -30 "$stage/log" >&2; exit 1; }
 mkdir -p "$out"

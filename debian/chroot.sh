@@ -24,6 +24,8 @@ if [ ! -d "$root" ]; then
 fi
 mkdir -p "$root/src" "$root/build/packages" build/packages
 cp /etc/resolv.conf "$root/etc/resolv.conf"
+# There, ./run fetches GCC 16 with it. Cross compilers are Debian's.
+if micromamba=$(command -v micromamba); then install -D "$micromamba" "$root/usr/local/bin/micromamba"; fi
 
 exec unshare --mount --pid --kill-child --mount-proc="$root/proc" bash -ec '
   root=$1
@@ -32,5 +34,5 @@ exec unshare --mount --pid --kill-child --mount-proc="$root/proc" bash -ec '
   mount --bind . "$root/src"
   mount --bind "$root/build" "$root/src/build"
   mount --bind build/packages "$root/src/build/packages"
-  exec chroot "$root" /usr/bin/env -i --chdir=/src HOME=/root PATH=/usr/sbin:/usr/bin EDGELOG_CHROOT=1 "$@"
+  exec chroot "$root" /usr/bin/env -i --chdir=/src HOME=/root PATH=/usr/local/bin:/usr/sbin:/usr/bin EDGELOG_CHROOT=1 "$@"
 ' bash "$root" EDGELOG_JOBS="${EDGELOG_JOBS:-$(nproc)}" SOURCE_DATE_EPOCH="$(debian/build.sh --time)" "$@"

@@ -38,7 +38,7 @@ def chains_of(root: Path, headers: list[Path]) -> list[list[Path]]:
 
 
 def check(root: Path) -> list[str]:
-    compiler = [sources.tool('clang++-22'), *FLAGS]
+    compiler = [sources.tool('clang++-22'), sources.gcc_for_clang(), *FLAGS]
     command = ' '.join(compiler).encode()
     marks = {each: passed.mark('headers', command + includes.digest(root, each))
              for each in changes.to_lint(root, sources.cpp_files(root, endings=('.h',)), includes.of)}

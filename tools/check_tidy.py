@@ -145,7 +145,7 @@ def check(root: Path) -> list[str]:
             path = Path('build/tidy', f'with_{path.name}')
             (root / path).write_text(''.join(f'#include "{each}"\n' for each in paths))
         run = subprocess.run(
-            [tidy, '--quiet', f'--config={CONFIG}', r'--header-filter=\.cc$', str(path), '--', *FLAGS],
+            [tidy, '--quiet', f'--config={CONFIG}', r'--header-filter=\.cc$', str(path), '--', *FLAGS, sources.gcc_for_clang()],
             cwd=root,
             capture_output=True,
             text=True,

@@ -9,7 +9,7 @@ version=$(sed -n 's/^project(edgelog VERSION \([0-9.]*\).*/\1/p' CMakeLists.txt)
 out=build/releases/$version
 work=$out.untried
 steps=(packages-12 try-packages-12 packages-13 try-packages-13 archives try-archives image try-image)
-python=(env "PYTHONPATH=$PWD:$PWD/deploy:/usr/lib/python3/dist-packages" /usr/bin/python3)
+python=(./run python)
 refuse() { echo "./run release: $1" >&2; exit "$2"; }
 
 is_done() { [ -e "$work/passed/$1" ]; }

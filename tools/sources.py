@@ -1,5 +1,6 @@
 """What the checkers share: which files are ours, C++ text without comments and literals, and how to report."""
 import argparse
+import functools
 import os
 import re
 import subprocess
@@ -78,6 +79,13 @@ def tool(*names):
             return name
     print(f'SKIPPED: none of {", ".join(names)} is installed')
     sys.exit(SKIPPED)
+
+
+@functools.cache
+def gcc_for_clang():
+    """The flag with which clang takes the standard library of the g++ in the PATH, and not the older one in /usr."""
+    libgcc = subprocess.check_output(['g++', '-print-libgcc-file-name'], text=True).strip()
+    return f'--gcc-install-dir={Path(libgcc).resolve().parent}'
 
 
 def parallel(function, items):

@@ -32,7 +32,7 @@ jobs:
         with:
           fetch-depth: 0  # Lint and the upgrade tests read released commits.
       - run: git config --global --add safe.directory "$GITHUB_WORKSPACE"
-      - uses: mamba-org/setup-micromamba@v3  # It installs the S3 servers.
+      - uses: mamba-org/setup-micromamba@v3  # ./run fetches the toolchain and the S3 servers with it.
         with:
           init-shell: none
       - uses: actions/cache@v6
@@ -85,7 +85,7 @@ jobs:
         with:
           fetch-depth: 0  # Lint and the upgrade tests read released commits.
       - run: git config --global --add safe.directory "$GITHUB_WORKSPACE"
-      - uses: mamba-org/setup-micromamba@v3  # It installs the S3 servers.
+      - uses: mamba-org/setup-micromamba@v3  # ./run fetches the toolchain and the S3 servers with it.
         with:
           init-shell: none
       - uses: actions/cache/restore@v6
@@ -116,6 +116,10 @@ jobs:
         with:
           fetch-depth: 0
       - run: sudo git config --global --add safe.directory "$GITHUB_WORKSPACE"
+      - uses: mamba-org/setup-micromamba@v3
+        with:
+          init-shell: none
+      - run: sudo install "$(command -v micromamba)" /usr/local/bin
       - name: Make room for seven Debians and the image
         run: sudo rm -rf /usr/local/lib/android /usr/local/.ghcup /usr/share/dotnet /opt/hostedtoolcache
       - if: github.ref_type != 'tag'

@@ -34,6 +34,12 @@ def linked_names(*programs: Path) -> set[str]:
     return set(re.findall(r'\(NEEDED\).*\[(.+)\]', read_output('readelf', '--dynamic', *programs)))
 
 
+def runtime_folders(program: Path) -> list[Path]:
+    """Where a program of GCC 16 finds its C++ runtime. A cross-compiled one uses Debian's."""
+    paths = re.findall(r'\(RPATH\).*\[(.+)\]', read_output('readelf', '--dynamic', program))
+    return [Path(folder.replace('$ORIGIN', str(program.parent))) for path in paths for folder in path.split(':')]
+
+
 def with_dependencies(names: set[str], *folders: Path) -> set[Path]:
     """Finds these libraries and all that they need. Unlike ldd, it works for any processor."""
     found: dict[str, Path] = {}
@@ -41,7 +47,7 @@ def with_dependencies(names: set[str], *folders: Path) -> set[Path]:
         for name in missing:
             places = [folder / name for folder in folders if (folder / name).exists()]
             if not places:
-                sys.exit(f'{name} is not in {folders[0]}; install its package, as ./run package --portable does')
+                sys.exit(f'{name} is not in {folders[-2]}; install its package, as ./run package --portable does')
             found[name] = places[0]
         names = linked_names(*(found[name] for name in missing))
     return set(found.values())
@@ -85,16 +91,19 @@ def licences(packages: set[str]) -> dict[str, bytes]:
     return {f'share/licences/{name}': data for name, data in files.items()}
 
 
+def name_in_archive(library: Path) -> str:
+    if library.name.startswith('ld-linux'):  # The process gets the name of the file that was executed, and that is the loader.
+        return 'lib/edgelog-agent'
+    return f'lib/gconv/{library.name}' if library.parent.name == 'gconv' else f'lib/{library.name}'
+
+
 def needed_by(program: Path, processor: str) -> dict[str, bytes]:
     """Returns the files by their names in the archive."""
     folder = Path('/usr/lib', TRIPLETS[processor])
     charsets, modules = charset_list(folder / 'gconv')
-    libraries = with_dependencies(linked_names(program) | modules | {*LOADED_LATE, *GLIBC_PARTS}, folder, folder / 'gconv')
-    # The process gets the name of the file that was executed, and that is the loader.
-    files = {
-        'lib/edgelog-agent' if path.name.startswith('ld-linux') else f'lib/{path.relative_to(folder)}': path.read_bytes()
-        for path in libraries
-    }
+    names = linked_names(program) | modules | {*LOADED_LATE, *GLIBC_PARTS}
+    libraries = with_dependencies(names, *runtime_folders(program), folder, folder / 'gconv')
+    files = {name_in_archive(path): path.read_bytes() for path in libraries}
     files['lib/gconv/gconv-modules'] = charsets.encode()
     # These are Mozilla's, without any that this machine's administrator has added.
     files['share/ca-certificates.crt'] = b''.join(path.read_bytes().strip() + b'\n' for path in sorted(AUTHORITIES.glob('*.crt')))

@@ -30,7 +30,7 @@ CACHE = Path(kafka.CACHE).parent
 
 
 class NoTool(kafka.Unavailable):
-    """./run installs npm only for CI and --full, and never Go: they are large, and one client each needs them."""
+    """./run fetches Node.js, Java and Go only for check and the long tests: they are large, and few tests need them."""
 
 
 def run(what, *command, **more):

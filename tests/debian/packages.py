@@ -586,16 +586,21 @@ def arm64(base, packages, agent):
         server.type(f'{INSTALL_SERVER}; sudo edgelog setup {SERVER}')
         site.receive([agent])
         site.type('sudo apt install --no-install-recommends qemu-user mosquitto mosquitto-clients ./edgelog-agent_*.deb')
-        assert site.type('od -An -tu2 -j18 -N2 /usr/bin/edgelog-agent').strip() == '183'  # ELF's number for AArch64
+        program, emulated = '/usr/bin/edgelog-agent', 'qemu-aarch64'
+        if '+deb12_' in agent.name:  # It holds the archive, whose script would start the loader without the emulator.
+            top = '/usr/lib/edgelog-agent'
+            program = f'{top}/libexec/edgelog-agent'
+            emulated = f'env EDGELOG_ARCHIVE={top} qemu-aarch64 {top}/lib/edgelog-agent --library-path {top}/lib'
+        assert site.type(f'od -An -tu2 -j18 -N2 {program}').strip() == '183'  # ELF's number for AArch64
         # The kernel's binfmt_misc is shared with the host, so the unit names the emulator, which writes its own code.
         site.type('sudo mkdir /etc/systemd/system/edgelog-agent.service.d')
         site.write(
             '/etc/systemd/system/edgelog-agent.service.d/qemu.conf',
             '[Service]\nMemoryDenyWriteExecute=no\nExecStart=\n'
-            'ExecStart=qemu-aarch64 /usr/bin/edgelog-agent --config /etc/edgelog/agent.toml\n',
+            f'ExecStart={emulated} {program} --config /etc/edgelog/agent.toml\n',
         )
         invitation = server.type('sudo edgelog agent invite site-1').strip().splitlines()[-1]
-        site.type(invitation.replace('edgelog-agent', 'qemu-aarch64 /usr/bin/edgelog-agent', 1))
+        site.type(invitation.replace('edgelog-agent', f'{emulated} {program}', 1))
         await_ready(site, 9590)
         check_copyright(site)
         events = Events()

@@ -9,25 +9,31 @@ import pytest
 from tests.support.harness import ROOT
 
 
+def git(folder, *words):
+    subprocess.run(
+        ['git', '-c', 'user.name=test', '-c', 'user.email=test@example.org', *words], cwd=folder, check=True, capture_output=True
+    )
+
+
+def commit(folder):
+    git(folder, 'add', '.')
+    git(folder, 'commit', '--no-gpg-sign', '--no-verify', '-m', 'a change')
+
+
 @pytest.fixture
 def gate(tmp_path):
-    def call(*words):
+    def call(*words, part='short'):
         return subprocess.run(
             [sys.executable, ROOT / 'tools/run/gate.py', *words],
             text=True,
             capture_output=True,
-            env=os.environ | {'EDGELOG_GATE': str(tmp_path), 'ASAN_OPTIONS': ''},
+            env=os.environ | {'EDGELOG_GATE': str(tmp_path), 'EDGELOG_GATE_PART': part, 'ASAN_OPTIONS': ''},
             check=False,
         )
 
     (tmp_path / '.gitignore').write_text('build\n')
-    for words in (['init'], ['add', '.'], ['commit', '--no-gpg-sign', '--no-verify', '-m', 'first']):
-        subprocess.run(
-            ['git', '-c', 'user.name=test', '-c', 'user.email=test@example.org', *words],
-            cwd=tmp_path,
-            check=True,
-            capture_output=True,
-        )
+    git(tmp_path, 'init')
+    commit(tmp_path)
     assert call('begin').returncode == 0
     return call
 
@@ -56,18 +62,18 @@ def test_a_second_try_does_not_hide_a_failure(gate, tmp_path):
     (tmp_path / 'fix').write_text('new')
     assert gate('begin', 'other').returncode == 0
     gate('run', 'cli.mended', 'true')
-    end = gate('end', '60')
+    end = gate('end', '60', '0')
     assert ('cli.racing failed and then passed' in end.stdout, 'cli.mended' in end.stdout, end.returncode) == (True, False, 1)
     assert gate('begin', 'racing').returncode == 0
     gate('run', 'cli.racing', 'true')
-    assert gate('end', '60').returncode == 0
+    assert gate('end', '60', '0').returncode == 0
 
 
 def test_a_whole_new_run_forgets_failures(gate):
     gate('run', 'broker.disks', 'false')
     assert gate('begin', '.').returncode == 0
     gate('run', 'broker.disks', 'true')
-    assert gate('end', '60').returncode == 0
+    assert gate('end', '60', '0').returncode == 0
 
 
 def test_a_change_needs_the_names_of_what_it_affects(gate, tmp_path):
@@ -85,3 +91,28 @@ def test_a_pass_with_an_edit_does_not_count_for_the_commit(gate, tmp_path):
     assert gate('run', 'cli.fleet', 'true').returncode == 1
     (tmp_path / 'edit').unlink()
     assert is_repeated(gate, 'cli.fleet')
+
+
+def test_the_last_command_needs_every_part_with_todays_sources(gate, tmp_path):
+    for part, failures in (('short', '0'), ('seeds', '0'), ('sanitized', '0'), ('long', '1')):
+        gate('begin', part=part)
+        gate('end', '60', failures, part=part)
+    checked = gate('check')
+    assert checked.returncode == 1
+    assert 'long: has not passed' in checked.stdout
+    assert 'upgrade: has not run' in checked.stdout
+    for part in ('long', 'upgrade'):
+        gate('begin', part=part)
+        gate('end', '60', '0', part=part)
+    assert gate('check').returncode == 0
+    (tmp_path / 'fix').write_text('new')
+    checked = gate('check')
+    assert (checked.returncode, checked.stdout.count('ran with other sources')) == (1, 5)
+
+
+def test_a_committed_record_serves_a_new_checkout(gate, tmp_path):
+    gate('run', 'cli.fleet', 'true')
+    commit(tmp_path)
+    git(tmp_path, 'clean', '-dfx')
+    assert gate('begin').returncode == 0
+    assert not is_repeated(gate, 'cli.fleet')

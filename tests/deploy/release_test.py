@@ -26,6 +26,7 @@ class Image(harness.TestCase):
         write_text(self.folder / 'fakes/docker', '#!/bin/bash\ncp -r "${@: -1}" context\n').chmod(0o755)
         (self.folder / 'bin').mkdir()
         shutil.copy('/bin/true', self.folder / 'bin')
+        write_text(self.folder / 'lib/edgelog/libstdc++.so.6', '')
         for words in (['collect', 'bin', 'programs'], ['build', 'programs']):
             subprocess.run(
                 [harness.ROOT / 'tools/image.sh', *words],
@@ -37,7 +38,12 @@ class Image(harness.TestCase):
         lines = (context / 'Dockerfile').read_text().splitlines()
         self.assertEqual(
             [line for line in lines if line.startswith(('ARG', 'FROM'))],
-            ['ARG DEBIAN=bookworm-slim', 'FROM scratch AS build', 'FROM debian:${DEBIAN}'],
+            [
+                'ARG DEBIAN=bookworm-slim',
+                'ARG MICROMAMBA=mambaorg/micromamba:2',
+                'FROM scratch AS build',
+                'FROM debian:${DEBIAN}',
+            ],
         )
         copied = [line.split()[-2].removeprefix('/src/build/') for line in lines if line.startswith('COPY')]
         self.assertEqual([name for name in [*copied, 'package/bin/true'] if not (context / name).exists()], [])
@@ -68,7 +74,7 @@ class Release(harness.TestCase):
         }.items():
             write_text(self.folder / name, f'#!/bin/bash\n{body}\n').chmod(0o755)
         for name in ('release.sh', 'apt_repository.sh'):
-            text = (harness.ROOT / 'tools' / name).read_text().replace('/usr/bin/python3', f'{self.folder}/bin/python')
+            text = (harness.ROOT / 'tools' / name).read_text().replace('./run python', f'{self.folder}/bin/python')
             write_text(self.tree / 'tools' / name, text).chmod(0o755)
         write_text(self.tree / 'CMakeLists.txt', 'project(edgelog VERSION 1.0)\n')
         write_text(self.tree / '.gitignore', 'build\n')

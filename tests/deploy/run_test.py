@@ -71,6 +71,9 @@ class Faked(unittest.TestCase):
         self.addCleanup(shutil.rmtree, self.folder)
         self.script = Path(shutil.copy(ROOT / 'run', self.folder))
         shutil.copytree(ROOT / 'tools/run', self.folder / 'tools/run')
+        (self.folder / 'tests').mkdir()
+        for name in ('.python-version', 'tests/requirements.txt'):
+            shutil.copy(ROOT / name, self.folder / name)
         listed = ' '.join(re.findall(r'^packages_\w+="([^"]*)"', self.script.read_text(), re.M)).split()
         self.fake('dpkg-query', ''.join(f'echo "installed {name}"\n' for name in (*listed, 'libboost-dev', 'libboost1.81-dev')))
         self.fake('cmake', 'touch "build/$2/build.ninja"')
@@ -78,7 +81,8 @@ class Faked(unittest.TestCase):
     def fake(self, name, body):
         path = self.folder / 'bin' / name
         path.parent.mkdir(exist_ok=True)
-        path.write_text(f'#!/bin/sh\n{body}\n')
+        version = '[ "$1" != --version ] || exec echo cmake version 4.4.0\n' if name == 'cmake' else ''
+        path.write_text(f'#!/bin/sh\n{version}{body}\n')
         path.chmod(0o755)
 
     def environment(self):
@@ -92,7 +96,28 @@ class Faked(unittest.TestCase):
             refused = run(command, script=self.script, **self.environment())
             self.assertEqual((refused.returncode, refused.stdout), (3, ''), refused.stderr)
             self.assertRegex(refused.stderr,
-                             r'apt-get install --no-install-recommends --no-remove (?!.*g\+\+).*\bcmake\b.*libboost')
+                             r'apt-get install --no-install-recommends --no-remove (?!.*g\+\+).*\bninja-build\b.*libboost')
+
+    def without_a_toolchain(self):
+        """The environment of a machine with GCC 12, and without micromamba unless it is faked."""
+        self.fake('g++', 'echo 12')
+        return {'PATH': f'{self.folder}/bin:/usr/bin:/bin', 'XDG_CACHE_HOME': str(self.folder / 'cache')}
+
+    def test_an_old_compiler_is_refused_before_any_package_is_installed(self):
+        self.fake('dpkg-query', 'true')
+        self.fake('apt-get', 'echo "$*" >> "$0.calls"')
+        refused = run('demo', script=self.script, **self.without_a_toolchain())
+        self.assertEqual((refused.returncode, (self.folder / 'bin/apt-get.calls').exists()), (3, False))
+        self.assertRegex(refused.stderr, '(?s)needs GCC 16 on the PATH.*micromamba')
+
+    def test_a_missing_compiler_is_fetched_once_and_used(self):
+        self.fake('micromamba', 'echo "$*" >> "$0.calls"; while [ "$1" != --prefix ]; do shift; done; mkdir -p "$2/bin"\n'
+                                'ln -s /bin/echo "$2/bin/$(uname -m)-conda-linux-gnu-g++"')
+        self.fake('ninja', 'g++ unit.cc >> "$0.calls"')
+        for _ in range(2):
+            built = run('build', script=self.script, **self.without_a_toolchain())
+            self.assertEqual(built.returncode, 0, built.stderr)
+        self.assertEqual((len(self.calls('micromamba')), self.calls('ninja')), (1, ['--sysroot=/ unit.cc'] * 2))
 
     def test_nothing_is_installed_or_configured_twice(self):
         self.fake('apt-get', 'exit 99')

@@ -19,7 +19,13 @@ TESTS = {
         'tidy': 'lint',
         'year': 'full',
     },
-    'release/suites': {**SHORT_SUITES, 'x:full': 'full;shard-one;gate', 'y:full': 'full;shard-two', 'z:full': 'full;shard-other'},
+    'release/suites': {
+        **SHORT_SUITES,
+        'x:full': 'full;shard-one;gate',
+        'y:full': 'full;shard-two',
+        'z:full': 'full;shard-other',
+        'e2e.upgrade:full': 'full;shard-other;gate',
+    },
     'dev': {'unit': 'unit', 'decoder': 'unit;decoders'},
     'dev/suites': SHORT_SUITES,
     'tsan': {'unit': 'unit'},
@@ -47,6 +53,7 @@ class Scheduler(Checkout):
             'deploy/used_machine.sh': '#!/bin/sh\n',
             'tsan.supp': '',
             'skips.toml': '',
+            'requirements.txt': (harness.ROOT / 'tests/requirements.txt').read_text(),
             'fuzz/CMakeLists.txt': 'edgelog_fuzzer(mqtt)\n',
             'sim/mutants/a.patch': '',
             'sim/mutants/run.py': 'print("mutants", file=open("ran", "a"))',
@@ -123,29 +130,39 @@ class Scheduler(Checkout):
             self.outcome('test', '--full', 'tsan-1', 'tsan-2', 'unit'), (1, '1 passed, 1 failed, 0 skipped', ['release/year'])
         )
 
-    def gate(self, *words, commit='a', scripts=None):
-        self.fake('git', f'[ "$1" != rev-parse ] || echo {commit}')
+    def gate(self, *words, sources='a', scripts=None):
+        self.fake('git', f'case $1 in rev-parse) echo run ;; write-tree) printf {sources} ;; esac')
         code, _, ran = self.outcome('test', '--gate', *words, scripts=scripts)
         return code, ran
 
+    def test_the_parts_of_the_gate_share_its_tests_and_the_last_command_needs_them_all(self):
+        ran = []
+        for part in ('short', 'seeds', 'sanitized', 'long', 'upgrade'):
+            self.assertEqual(self.gate(), (1, []))
+            code, tests = self.gate(part)
+            self.assertEqual(code, 0, self.said)
+            ran += tests
+        self.assertEqual(self.gate(), (0, []))
+        chosen = ('release', 'release/suites', 'dev', 'dev/suites')
+        every = [f'{folder}/{name}' for folder in chosen for name in TESTS[folder] if name not in ('y:full', 'z:full')]
+        self.assertEqual(sorted(ran), sorted(every))
+
     def test_the_gate_repeats_what_failed_or_skipped_and_asks_what_a_change_affects(self):
-        code, ran = self.gate(scripts={'release/seeds': 'exit 1', 'release/suites/x:full': 'echo SKIPPED: no hub'})
-        self.assertEqual(code, 1)
-        self.assertLessEqual({'dev/unit', 'dev/suites/a', 'release/slow', 'release/tidy', 'release/suites/path'}, set(ran))
-        self.assertNotIn('release/suites/y:full', ran)
-        self.assertEqual(self.gate(), (1, ['release/seeds', 'release/suites/x:full']))
+        self.assertEqual(
+            self.gate('short', scripts={'release/seeds': 'exit 1', 'release/suites/a': 'echo SKIPPED: no hub'})[0], 1
+        )
+        self.assertEqual(self.gate('short'), (1, ['release/seeds', 'release/suites/a']))
         self.assertIn('seeds failed and then passed', self.said)
-        self.assertEqual(self.gate(commit='b'), (2, []))
-        self.assertEqual(self.gate('misspelt', commit='b'), (2, []))
-        self.assertEqual(self.gate('^(path|seeds)', commit='b'), (0, ['dev/suites/path', 'release/seeds', 'release/suites/path']))
-        self.assertIn('3 suites have passed whole at b', self.said)
+        self.assertEqual(self.gate('short', sources='b'), (2, []))
+        self.assertEqual(self.gate('short', 'misspelt', sources='b'), (2, []))
+        self.assertEqual(self.gate('short', '^(path|seeds)', sources='b'), (0, ['release/seeds', 'release/suites/path']))
 
     def test_the_gate_draws_new_seeds_for_each_simulator_and_a_luckier_draw_mends_nothing(self):
         write_text(self.tree / 'refill.fails', '')
-        self.assertEqual(self.gate()[0], 1)
+        self.assertEqual(self.gate('seeds')[0], 1)
         self.assertIn('operator begins at 7', self.said)
         (self.tree / 'refill.fails').unlink()
-        self.assertEqual(self.gate()[0], 1)
+        self.assertEqual(self.gate('seeds')[0], 1)
         self.assertIn('sim.refill.new failed and then passed', self.said)
         calls = (self.tree / 'simulated').read_text().splitlines()
         self.assertEqual((len(set(calls)), calls[10:]), (10, ['refill --new-seeds --jobs 2']))
@@ -159,7 +176,7 @@ class Scheduler(Checkout):
 
     def test_the_gate_does_not_forget_the_report_of_a_sanitizer(self):
         for _ in range(2):
-            self.assertEqual(self.gate(scripts={'dev/unit': 'echo overflow >"${ASAN_OPTIONS##*=}.1"'})[0], 1)
+            self.assertEqual(self.gate('sanitized', scripts={'dev/unit': 'echo overflow >"${ASAN_OPTIONS##*=}.1"'})[0], 1)
 
     def test_a_warning_of_an_earlier_build_fails_ci_without_new_flags(self):
         self.fake('cmake', 'touch "build/$2/build.ninja"; echo >>configured')

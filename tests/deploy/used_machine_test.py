@@ -49,7 +49,8 @@ class Checkout(harness.TestCase):
 
     def fake(self, name, body):
         path = self.folder / 'bin' / name
-        path.write_text(f'#!/bin/bash\n{body}\n')
+        version = '[ "$1" != --version ] || exec echo cmake version 4.4.0\n' if name == 'cmake' else ''
+        path.write_text(f'#!/bin/bash\n{version}{body}\n')
         path.chmod(0o755)
 
     def installed(self, *names):
@@ -105,7 +106,7 @@ class Libraries(Checkout):
         self.assertEqual(configured.returncode, 0, configured.stderr)
         self.assertIn(f'{prefix}/lib/libpaho-mqttpp3.so', configured.stderr)
         self.assertNotIn(str(prefix), self.plan())
-        self.assertRegex(self.plan(), r'--disable-new-dtags,-rpath,[^,\s]+,-rpath,/usr/lib/')
+        self.assertRegex(self.plan(), r'--disable-new-dtags,-rpath,\S+/lib/edgelog\b.*-rpath,/usr/lib/')
 
     def test_the_toolchains_of_conda_and_vcpkg_are_not_used(self):
         prefix = self.folder / 'environment'

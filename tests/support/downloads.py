@@ -1,6 +1,6 @@
 """Fetches what tests need from package registries into .cache, since a test in a network of its own cannot.
 
-    PYTHONPATH=deploy /usr/bin/python3 -m tests.support.downloads [NAME...] [-- COMMAND...]
+    ./run python -m tests.support.downloads [NAME...] [-- COMMAND...]
 
 Without a name it fetches everything. What cannot be had is reported, and the tests that need it skip."""
 

@@ -26,8 +26,8 @@ from procs import Process, dies_with, wait_until
 __all__ = ['ROOT', 'SHARED_DATA', 'TestCase', 'free_port', 'options', 'parser', 'scenario', 'skip', 'until', 'wait_until']
 
 ROOT = Path(__file__).resolve().parents[2]
-# For Pythons that a test starts. Debian's packages come before any that pip has installed beside them.
-PYTHONPATH = f'{ROOT}:{ROOT}/deploy:/usr/lib/python3/dist-packages'
+# For Pythons that a test starts.
+PYTHONPATH = f'{ROOT}:{ROOT}/deploy'
 # For a program with LD_PRELOAD. It keeps the options of ./run, so that a report of that program counts too.
 ASAN_WITH_PRELOAD = 'verify_asan_link_order=0:' + os.environ.get('ASAN_OPTIONS', '')
 
@@ -84,7 +84,7 @@ def skip(reason: str) -> NoReturn:
 
 
 def make_importable(folder: Path) -> None:
-    """Lets this process import the packages that a test has downloaded, in preference to Debian's."""
+    """Lets this process import the packages that a test has downloaded, in preference to its environment's."""
     if str(folder) not in sys.path:
         sys.path.insert(0, str(folder))
 

@@ -1,118 +1,153 @@
-"""Keeps the record of the release gate in build/gate, so that the gate continues where it was stopped.
+"""Keeps the records of the release gate in tests/gate_records, one file for each part. Commit them: a part then continues
+in any checkout, and the last command sees the parts that other machines have run. EDGELOG_GATE_PART names the part.
 
-gate.py begin [PATTERN]        forgets the tests whose names match; needs a pattern if the checkout has changed
-gate.py run NAME COMMAND...    runs a test, or prints its output again if it has passed
-gate.py end SECONDS            adds up the time, and counts the tests that have passed; fails if one needed a second try"""
+gate.py begin [PATTERN]        forgets the tests whose names match; needs a pattern if the sources have changed
+gate.py run NAME COMMAND...    runs a test, unless it has passed
+gate.py end SECONDS FAILURES   adds up the time, and notes whether the part has passed; fails if a test needed a second try
+gate.py check                  fails unless every part has passed with today's sources"""
 
-import hashlib
+import contextlib
+import fcntl
 import json
 import os
 import re
+import shutil
 import subprocess
 import sys
 import tempfile
-from collections import Counter
+from collections.abc import Iterator
+from dataclasses import asdict, dataclass, field
 from pathlib import Path
-from urllib.parse import quote, unquote
 
+PARTS = 'short', 'seeds', 'sanitized', 'long', 'upgrade'
 ROOT = Path(os.environ.get('EDGELOG_GATE', '.'))  # ctest runs a test in another folder.
-RECORD = ROOT / 'build/gate'
-PASSED, FAILED, CHECKOUT, SECONDS = RECORD / 'passed', RECORD / 'failed', RECORD / 'checkout', RECORD / 'seconds'
+RECORDS = 'tests/gate_records'
 SKIP = re.compile(r'SKIP|skipped:|^\d+ passed, \d+ failed, [1-9]\d* skipped$', re.M)
 NO_TESTS = '[  PASSED  ] 0 tests'
 
 
-def git(*words: str) -> bytes:
-    return subprocess.check_output(['git', *words], cwd=ROOT)
+@dataclass
+class Record:
+    sources: str = ''  # with which the part last began
+    is_complete: bool = False
+    seconds: int = 0
+    passed: dict[str, str] = field(default_factory=dict)  # the sources with which each test passed
+    failed: dict[str, str] = field(default_factory=dict)
 
 
-def checkout_name() -> str:
-    """The commit, and a hash of the changes that are not committed."""
-    commit = git('rev-parse', '--short', 'HEAD').decode().strip()
-    untracked = [ROOT / os.fsdecode(name) for name in git('ls-files', '-z', '--others', '--exclude-standard').split(b'\0')]
-    changes = git('diff', '--binary', 'HEAD') + b''.join(path.read_bytes() for path in untracked if path.is_file())
-    return f'{commit}+{hashlib.sha256(changes).hexdigest()[:6]}' if changes else commit
+def read(part: str) -> Record:
+    path = ROOT / RECORDS / f'{part}.json'
+    return Record(**json.loads(path.read_text())) if path.exists() else Record()
 
 
-def begin(pattern: str | None) -> str | None:
-    """Returns the reason for which the gate cannot continue, if there is one."""
-    PASSED.mkdir(parents=True, exist_ok=True)
-    passed, now = list(PASSED.iterdir()), checkout_name()
-    if passed and pattern is None and CHECKOUT.read_text() != now:
+@contextlib.contextmanager
+def editing(part: str) -> Iterator[Record]:
+    folder = ROOT / RECORDS
+    folder.mkdir(parents=True, exist_ok=True)
+    lock = os.open(folder, os.O_RDONLY)
+    try:
+        fcntl.flock(lock, fcntl.LOCK_EX)  # Tests end side by side.
+        record = read(part)
+        yield record
+        (folder / 'draft').write_text(json.dumps(asdict(record), indent=1, sort_keys=True) + '\n')
+        (folder / 'draft').rename(folder / f'{part}.json')
+    finally:
+        os.close(lock)
+
+
+def sources_name() -> str:
+    """Git's hash of all files but the records, whether they are committed or not."""
+    index = subprocess.check_output(['git', 'rev-parse', '--git-path', 'index'], cwd=ROOT, text=True).strip()
+    with tempfile.TemporaryDirectory() as folder:
+        environment = os.environ | {'GIT_INDEX_FILE': shutil.copy2(ROOT / index, folder)}
+        for words in (['add', '--all', '.', f':!{RECORDS}'], ['rm', '-rqf', '--cached', '--ignore-unmatch', RECORDS]):
+            subprocess.run(['git', *words], cwd=ROOT, env=environment, check=True)
+        return subprocess.check_output(['git', 'write-tree'], cwd=ROOT, env=environment, text=True)[:12]
+
+
+def begin(part: str, pattern: str | None) -> str | None:
+    """Returns the reason for which the part cannot continue, if there is one."""
+    before, now = read(part), sources_name()
+    if before.passed and pattern is None and before.sources != now:
         return (
-            f'The gate last ran at {CHECKOUT.read_text()}, and the checkout is now {now}. Say which of the tests in '
-            f"{PASSED} the changes can affect:\n  ./run test --gate '^(cli|lint)'\n  ./run test --gate .      (all)"
+            f'The sources have changed since this part ran; `git diff {before.sources}` shows how, in the clone that ran it. '
+            f'Say which of the tests in {RECORDS} the changes can affect:\n'
+            f"  ./run test --gate {part} '^(cli|lint)'\n  ./run test --gate {part} .      (all)"
         )
-    affected = [path for path in passed if pattern is not None and re.search(pattern, unquote(path.name))]
-    if passed and pattern is not None and not affected:
-        return f'"{pattern}" matches none of the tests that have passed; {PASSED} lists them'
-    for path in [*affected, *(FAILED.glob('*') if pattern == '.' else ())]:
-        path.unlink()
-    if affected == passed:
-        SECONDS.write_text('0')
-    CHECKOUT.write_text(now)
+    recorded = [name for each in PARTS for name in read(each).passed]
+    if pattern is not None and recorded and not any(re.search(pattern, name) for name in recorded):
+        return f'"{pattern}" matches none of the tests that have passed; {RECORDS} lists them'
+    with editing(part) as record:
+        record.passed = {name: at for name, at in record.passed.items() if pattern is None or not re.search(pattern, name)}
+        record.failed = {} if pattern == '.' else record.failed
+        record.seconds = record.seconds if record.passed else 0
+        record.sources, record.is_complete = now, False
     return None
 
 
-def has_sanitizer_report() -> bool:
+def sanitizer_reports() -> set[Path]:
     """A report may come from a process whose exit code no test reads."""
     prefix = re.search(r'log_path=([^:]+)', os.environ.get('ASAN_OPTIONS', ''))
-    return prefix is not None and any(Path(prefix[1]).parent.iterdir())
+    return set(Path(prefix[1]).parent.iterdir()) if prefix else set()
 
 
-def store(record: Path, output: str) -> None:
-    record.parent.mkdir(exist_ok=True)
-    draft = RECORD / f'{record.name}.new'
-    draft.write_text(json.dumps({'checkout': CHECKOUT.read_text(), 'output': output}))
-    draft.rename(record)
-
-
-def checkouts_in(folder: Path) -> dict[str, str]:
-    return {path.name: json.loads(path.read_text())['checkout'] for path in folder.glob('*')}
-
-
-def run(name: str, command: list[str]) -> int:
-    record = PASSED / quote(name, safe=':')
-    if record.exists():
-        print(json.loads(record.read_text())['output'], end='')
+def run(part: str, name: str, command: list[str]) -> int:
+    if at := read(part).passed.get(name):
+        print(f'passed with the sources {at}')
         return 0
-    environment = {key: value for key, value in os.environ.items() if key != 'EDGELOG_GATE'}
+    environment = {key: value for key, value in os.environ.items() if not key.startswith('EDGELOG_GATE')}
+    earlier_reports = sanitizer_reports()
     with tempfile.TemporaryFile('a+', errors='replace') as file:
         code = subprocess.run(command, stdout=file, stderr=file, env=environment, check=False).returncode
         file.seek(0)
         output = file.read()
     print(output, end='')
-    if checkout_name() != CHECKOUT.read_text():
-        print('The checkout has changed since the gate began, so this result does not count. Start the gate again.')
-        return 1
-    if code > 0 or has_sanitizer_report():
-        store(FAILED / record.name, output)
-    elif code == 0 and not SKIP.search(output) and NO_TESTS not in output:
-        store(record, output)
+    with editing(part) as record:
+        if sources_name() != record.sources:
+            print('The sources have changed since the gate began, so this result does not count. Start the gate again.')
+            return 1
+        if code > 0 or sanitizer_reports() - earlier_reports:
+            record.failed[name] = record.sources
+        elif code == 0 and not SKIP.search(output) and NO_TESTS not in output:
+            record.passed[name] = record.sources
     return code if code >= 0 else 128 - code
 
 
-def end(seconds: int) -> int:
-    seconds += int(SECONDS.read_text())
-    SECONDS.write_text(str(seconds))
-    passed = checkouts_in(PASSED)
-    for checkout, count in Counter(passed.values()).most_common():
-        print(f'== {count} suites have passed whole at {checkout}')
-    flaky = sorted(checkouts_in(FAILED).items() & passed.items())
+def end(part: str, seconds: int, failures: int) -> int:
+    with editing(part) as record:
+        flaky = sorted(record.failed.items() & record.passed.items())
+        record.seconds += seconds
+        record.is_complete = not failures and not flaky
     for name, _ in flaky:
-        print(f'== {unquote(name)} failed and then passed without a change, which is a fault: see {FAILED / name}')
-    print(f'== the gate has run for {seconds // 60} minutes in all')
+        print(f'== {name} failed and then passed without a change, which is a fault')
+    print(f'== {len(record.passed)} suites of the part {part} have passed whole, in {record.seconds // 60} minutes')
     return 1 if flaky else 0
 
 
+def check() -> int:
+    now, lacking = sources_name(), 0
+    for part in PARTS:
+        record = read(part)
+        if record.is_complete and record.sources == now:
+            print(f'{part}: passed; {len(record.passed)} suites in {record.seconds // 60} minutes')
+            continue
+        lacking += 1
+        state = 'has not run' if not record.sources else 'ran with other sources' if record.sources != now else 'has not passed'
+        print(f'{part}: {state}; run ./run test --gate {part}')
+    return 1 if lacking else 0
+
+
 def main() -> int | str | None:
+    part = os.environ.get('EDGELOG_GATE_PART', '')
     match sys.argv[1:]:
         case ['begin', *patterns]:
-            return begin(patterns[0] if patterns else None)
+            return begin(part, patterns[0] if patterns else None)
         case ['run', name, *command]:
-            return run(name, command)
-        case ['end', seconds]:
-            return end(int(seconds))
+            return run(part, name, command)
+        case ['end', seconds, failures]:
+            return end(part, int(seconds), int(failures))
+        case ['check']:
+            return check()
     return __doc__
 
 

@@ -12,27 +12,29 @@ usage() {
 T
     ;;
     test) cat <<'T'
-./run test [TEST ARGS... | --gate [PATTERN] | --full [SHARD...]]   builds and runs tests; the last line is "N passed, N failed, N skipped"
+./run test [TEST ARGS... | --gate [PART [PATTERN]] | --full [SHARD...]]   builds and runs tests; the last line is "N passed, N failed, N skipped"
   Without arguments: the unit tests, a few seeds of each simulator, and one real path through each program, with killed
   processes and a real Kafka client. The programs are unoptimised, unless CI=true.
   TEST     a folder of C++ tests with flags of GoogleTest; another folder or a NAME_test.py with arguments of pytest;
            or a scenario program, such as tests/connect/run.py, with its own arguments
-  --gate   the tests that a release must pass, as root; it takes hours, and continues where it was stopped.
-           After a change, PATTERN names the passed tests that must run again
+  --gate   the tests that a release must pass, as root. PART is short, seeds, sanitized, long or upgrade; each continues
+           where it was stopped. After a change, PATTERN names the passed tests that must run again.
+           Without PART, it checks that every part has passed with today's sources
   --full   adds ./run check and every shard of the long tests, which takes many hours; or runs only the named shards
   --shards lists their names
   ./run test
   ./run test tests/unit/common/record --gtest_filter='Batch*'
   ./run test tests/restore/backup_test.py -k report
   ./run test --full lake
+  ./run test --gate short
+  ./run test --gate short '^(cli|lint)'
   ./run test --gate
-  ./run test --gate '^(cli|lint)'
   CI=true ./run test        warnings are errors, and a skipped test fails unless tests/skips.toml lists its reason
 T
     ;;
     check) cat <<'T'
 ./run check   what CI runs after ./run test, on optimised programs: the other tests with real processes and clients, lint,
-  the simulators' seeds up to 300, and decoders under ASan and UBSan
+  the simulators' seeds up to 60, and decoders under ASan and UBSan
   ./run check
 T
     ;;
@@ -158,7 +160,7 @@ T
     ;;
     lint) cat <<'T'
 ./run lint   checks the rules of docs/internals/style.md that a tool can check, and runs clang-tidy, ruff, mypy and Biome on new files
-  The slow checks take only what has changed since the last release; EDGELOG_LINT=all takes everything.
+  The slow checks take only what has changed since the commit in tools/changes.py; EDGELOG_LINT=all takes everything.
   ./run lint
 T
     ;;
@@ -185,6 +187,7 @@ edgelog: an IoT edge-to-cloud event pipeline.
 
   ./run COMMAND --help explains a command. Missing packages are installed from Debian 12 or 13, with root or sudo without a
   password; otherwise the command prints the apt line and exits with code 3. No package is ever removed.
+  A missing GCC 16, CMake 4.4 or Python for the tests comes from conda-forge, if micromamba is on the PATH.
   Wrong arguments: exit code 2.
   EDGELOG_JOBS=N: number of parallel jobs (default: one for each core, and at most one for each 1.5 GiB of available memory).
 T

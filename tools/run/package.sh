@@ -17,7 +17,14 @@ package() {
     shift 2
   done
   out="build/packages/debian$debian-$arch"
-  if [ "$debian $arch" != "$here $native" ] && [ -z "${EDGELOG_CHROOT:-}" ]; then
+  if [ "$debian $arch" = "12 arm64" ] && [ "$arch" != "$native" ]; then  # Debian 12's cross compiler is too old.
+    [ -z "$bin" ] || refuse "--bin is for this machine's Debian and architecture"
+    package_portable --portable --arch arm64 >&2
+    need deb
+    DEBIAN_RELEASE=12 stage "packaging" awaited debian/build.sh build/packages/portable/edgelog-agent-*-arm64.tar.gz arm64 "$out"
+    echo "$out"
+    return
+  elif [ "$debian $arch" != "$here $native" ] && [ -z "${EDGELOG_CHROOT:-}" ]; then
     [ -z "$bin" ] || refuse "--bin is for this machine's Debian and architecture"
     need chroot
     EDGELOG_JOBS=$jobs awaited debian/chroot.sh "$debian" "$arch" ./run package --arch "$arch" --preset "$preset"
@@ -30,10 +37,6 @@ package() {
     stage "building the agent for $arch" compile "$preset" edgelog-agent
   else
     need base deb
-    if [[ $preset = release && $(command -v "${CXX:-c++}") != /usr/bin/* ]]; then
-      say "== using the preset package: programs of another compiler than Debian's would need its libstdc++"
-      preset=package
-    fi
     [ -n "$bin" ] || build "$preset" programs
     [ "$bin$preset" != package ] || tools/image.sh collect build/package/bin "$out/image"  # for ./run release
   fi

@@ -103,6 +103,7 @@ verdict() {
   elif [ "${CI:-}" = true ] && [ -s "$kept" ]; then
     failures=$(sed 's/^[^ ]/in the last .\/run test, &/' "$kept")$'\n\n'$failures
   fi
+  [ -z "$stage_times" ] || printf '== what each stage took\n%8s %12s\n%s' seconds 'of processor' "$stage_times" >&2
   [ -z "$failures" ] || { say "== what failed"; "$python" tools/failures.py repeat <<<"$failures" >&2 || true; }
   echo "$passed passed, $failed failed, $skipped skipped"
   [ "$failed" = 0 ]

@@ -51,7 +51,7 @@ test_one() {  # test_one PRESET PATH ARGUMENT...
 
 lint() {
   local bad=0 check code
-  for check in layers bans sizes format headers python web tidy; do
+  for check in layers bans sizes format headers floor python web tidy; do
     code=0
     stage "lint: $check" awaited "$python" "tools/check_$check.py" >&2 || code=$?
     [ $code = 0 ] || bad=1
