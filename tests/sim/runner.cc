@@ -12,8 +12,8 @@
 #include <cstdio>
 #include <cstdlib>
 #include <cstring>
-#include <optional>
 #include <random>
+#include <ranges>
 #include <sstream>
 
 #include "common/base/log.h"
@@ -27,6 +27,7 @@ namespace {
 using SteadyClock = std::chrono::steady_clock;
 
 constexpr std::size_t tail_lines = 400;
+constexpr std::size_t listed_seeds_max = 50;
 // From so many seeds on, each kind of fault and check must have happened. The rarest happen once in some hundred seeds,
 // and a random draw must not miss them by chance.
 constexpr std::uint64_t every_kind_from = 500, every_kind_drawn_from = 5'000;
@@ -44,10 +45,10 @@ void on_abort(int) {
 }
 
 struct Totals {
-  std::uint64_t seeds = 0, failed = 0;
+  std::uint64_t seeds = 0;
   std::int64_t simulated_ms = 0;
   std::vector<std::uint64_t> faults, checks;
-  std::optional<std::uint64_t> first_failure;
+  std::vector<std::uint64_t> failed_seeds;
   bool first_is_endless = false;
 };
 
@@ -119,8 +120,7 @@ void start(const Kind& kind, Worker& worker) {
 }
 
 void note_failure(Totals& totals, std::uint64_t seed, const std::string& how) {
-  ++totals.failed;
-  if (!totals.first_failure) totals.first_failure = seed;
+  totals.failed_seeds.push_back(seed);
   fmt::print("seed {} {}\n", seed, how);
   std::fflush(stdout);
 }
@@ -144,7 +144,7 @@ void note_death(const Worker& worker, int status, Totals& totals) {
   std::string cause = fmt::format("exit code {}", WEXITSTATUS(status));
   if (WIFSIGNALED(status)) cause = strsignal(WTERMSIG(status));
   if (is_endless) cause = fmt::format("no end after {} ms of processor time", worker.seed_time_max.count());
-  if (!totals.first_failure) totals.first_is_endless = is_endless;
+  if (totals.failed_seeds.empty()) totals.first_is_endless = is_endless;
   ++totals.seeds;
   note_failure(totals, worker.next, fmt::format("DIED ({})", cause));
 }
@@ -176,7 +176,8 @@ bool read_from(const Kind& kind, Worker& worker, Totals& totals) {
 int report(const Kind& kind, const Totals& totals, double seconds_taken, bool needs_every_kind) {
   const double hours = static_cast<double>(totals.simulated_ms) / 3.6e6;
   fmt::print("{} seeds of {}, {} failed; {:.1f} simulated hours in {:.1f} s: {:.2f} simulated hours per second\n",
-             totals.seeds, kind.name, totals.failed, hours, seconds_taken, hours / std::max(seconds_taken, 1e-3));
+             totals.seeds, kind.name, totals.failed_seeds.size(), hours, seconds_taken,
+             hours / std::max(seconds_taken, 1e-3));
   bool zero = false;
   const auto table = [&](const char* what, const std::vector<std::string>& names,
                          const std::vector<std::uint64_t>& counts) {
@@ -189,14 +190,11 @@ int report(const Kind& kind, const Totals& totals, double seconds_taken, bool ne
   table("faults injected", kind.fault_names, totals.faults);
   table("checks evaluated", kind.check_names, totals.checks);
   if (zero && needs_every_kind) fmt::print("a kind that stays at zero proves nothing: FAILED\n");
-  return totals.failed > 0 || (zero && needs_every_kind) ? 1 : 0;
+  return !totals.failed_seeds.empty() || (zero && needs_every_kind) ? 1 : 0;
 }
 
 // The seed runs in a child, so that its crash cannot replace our exit code. The gate records no failure for a signal.
-void show_first_failure(const Kind& kind, const Totals& totals, std::chrono::milliseconds seed_time_max) {
-  if (!totals.first_failure) return;
-  const std::uint64_t seed = *totals.first_failure;
-  if (totals.first_is_endless) return print_replay_command(kind, seed);
+void trace_in_child(const Kind& kind, std::uint64_t seed, std::chrono::milliseconds seed_time_max) {
   const pid_t child = fork_or_exit();
   if (child == 0) {
     limit_processor_time(seed_time_max);
@@ -204,9 +202,19 @@ void show_first_failure(const Kind& kind, const Totals& totals, std::chrono::mil
     std::fflush(stdout);
     _exit(code);
   }
-  int status = 0;
-  waitpid(child, &status, 0);
-  if (WIFSIGNALED(status)) print_replay_command(kind, seed);
+  waitpid(child, nullptr, 0);
+}
+
+// The seeds come last, because often only the end of a log is kept.
+void show_failures(const Kind& kind, const Totals& totals, std::chrono::milliseconds seed_time_max) {
+  const std::vector<std::uint64_t>& seeds = totals.failed_seeds;
+  if (seeds.empty()) return;
+  if (!totals.first_is_endless) trace_in_child(kind, seeds.front(), seed_time_max);
+  fmt::print("failed seeds of {}:", kind.name);
+  for (const std::uint64_t seed : seeds | std::views::take(listed_seeds_max)) fmt::print(" {}", seed);
+  if (seeds.size() > listed_seeds_max) fmt::print(" and {} more", seeds.size() - listed_seeds_max);
+  fmt::print("\n");
+  print_replay_command(kind, seeds.front());
 }
 
 int run_until(const Kind& kind, Range range, SteadyClock::time_point until, unsigned jobs,
@@ -240,12 +248,12 @@ int run_until(const Kind& kind, Range range, SteadyClock::time_point until, unsi
     workers = std::move(left);
     if (elapsed() - said < 5) continue;
     said = elapsed();
-    fmt::print("  {}{} seeds, {} failed, {:.0f} s\n", totals.seeds, of_all, totals.failed, said);
+    fmt::print("  {}{} seeds, {} failed, {:.0f} s\n", totals.seeds, of_all, totals.failed_seeds.size(), said);
     std::fflush(stdout);
   }
   const int code =
       report(kind, totals, elapsed(), totals.seeds >= (is_drawn ? every_kind_drawn_from : every_kind_from));
-  show_first_failure(kind, totals, seed_time_max);
+  show_failures(kind, totals, seed_time_max);
   return code;
 }
 

@@ -15,6 +15,7 @@ const char commit[] = "abc123";
 
 namespace {
 
+using ::testing::EndsWith;
 using ::testing::HasSubstr;
 
 // Runs seeds 1 to 5 of a world in which seed 2 does `misbehave`. Returns the output of that run, which must fail.
@@ -33,7 +34,8 @@ std::string failed_run(const std::function<void(SeedResult&)>& misbehave,
   const std::string output = ::testing::internal::GetCapturedStdout();
   EXPECT_EQ(code, 1);
   EXPECT_THAT(output, HasSubstr("5 seeds of toy, 1 failed"));
-  EXPECT_THAT(output, HasSubstr("again with: edgelog-sim toy --seed 2 --trace   (commit abc123)"));
+  EXPECT_THAT(output,
+              EndsWith("failed seeds of toy: 2\nagain with: edgelog-sim toy --seed 2 --trace   (commit abc123)\n"));
   return output;
 }
 
