@@ -43,7 +43,6 @@ from tests.compat.batches import batch
 from tests.compat.raw import Connection
 from tests.e2e.site_events import SiteEvents
 from tests.support import harness
-from tests.support.librdkafka import choose_librdkafka
 
 TOPIC, PARTITIONS, GROUP = 'cluster', 3, 'readers'
 VAIN = 'in-vain'  # a topic of one partition
@@ -411,7 +410,6 @@ def main() -> int:
     if not has_librdkafka():
         say('skipped: this Python has no confluent_kafka (Debian: python3-confluent-kafka)')
         return SKIPPED
-    choose_librdkafka()
     if machines.possible():
         machines.enter()
     else:

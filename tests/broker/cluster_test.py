@@ -7,6 +7,5 @@ from tests.support.harness import scenario
 PROGRAM = 'tests.broker.cluster'
 
 
-@pytest.mark.needs('confluent_kafka')
 def test_a_minute_of_faults():
     scenario(PROGRAM, '--seconds', '60')

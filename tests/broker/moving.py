@@ -25,7 +25,6 @@ from tests.broker.cluster import (
     Reader,
     Writer,
     await_replicas,
-    choose_librdkafka,
     count_faults,
     different_replicas,
     make_topic,
@@ -178,7 +177,6 @@ def main() -> int:
     if not has_librdkafka():
         say('skipped: this Python has no confluent_kafka (Debian: python3-confluent-kafka)')
         return SKIPPED
-    choose_librdkafka()
     if args.java:
         try:
             kafka.jars()

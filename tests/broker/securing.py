@@ -10,7 +10,7 @@ from pathlib import Path
 from brokers import Brokers
 from procs import get, has_librdkafka, metrics, port_answers, raise_when_stopped, wait_until, write_text
 
-from tests.broker.cluster import SKIPPED, TOPIC, Reader, Writer, choose_librdkafka, make_topic
+from tests.broker.cluster import SKIPPED, TOPIC, Reader, Writer, make_topic
 from tests.broker.moving import finish
 from tests.compat.secured import SecuredBroker, remove_flag
 from tests.e2e.fleet import SECONDS, Fleet, events, records
@@ -91,7 +91,6 @@ def main():
     if not has_librdkafka():
         print('skipped: needs python3-confluent-kafka')
         return SKIPPED
-    choose_librdkafka()
     folder = Path(tempfile.mkdtemp(prefix='edgelog-securing-'))
     print(f'in {folder}', flush=True)
     log = SecuredBroker(args.bin.absolute(), folder, PORT)

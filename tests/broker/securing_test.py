@@ -8,6 +8,5 @@ PROGRAM = 'tests.broker.securing'
 
 
 @pytest.mark.full
-@pytest.mark.needs('confluent_kafka')
 def test_an_open_cluster_is_secured():
     scenario(PROGRAM)

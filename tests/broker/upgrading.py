@@ -20,7 +20,7 @@ from pathlib import Path
 from brokers import Brokers
 from procs import Process, Trouble, has_librdkafka, programs, raise_when_stopped, say
 
-from tests.broker.cluster import SKIPPED, Reader, Writer, await_replicas, choose_librdkafka, different_replicas, make_topic
+from tests.broker.cluster import SKIPPED, Reader, Writer, await_replicas, different_replicas, make_topic
 from tests.broker.moving import finish, step
 from tests.support import harness, released_tree
 from tests.support.released_tree import RELEASE
@@ -96,7 +96,6 @@ def main() -> int:
     if old is None:
         say(f'skipped: needs python3-confluent-kafka, and commit {RELEASE} in git or --old')
         return SKIPPED
-    choose_librdkafka()
     new, data = programs(args.bin), Path(tempfile.mkdtemp(prefix='edgelog-upgrading-'))
     try:
         with Brokers(old, data, data / 'logs', BASE_PORT) as brokers:

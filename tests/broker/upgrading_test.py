@@ -8,6 +8,5 @@ PROGRAM = 'tests.broker.upgrading'
 
 
 @pytest.mark.full
-@pytest.mark.needs('confluent_kafka')
 def test_one_broker_at_a_time():
     scenario(PROGRAM)

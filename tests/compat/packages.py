@@ -18,13 +18,13 @@ ZIGBEE_CONVERTERS = 'zigbee-herdsman-converters@26.149.0'
 FRANZ_GO = 'github.com/twmb/franz-go@v1.22.6'
 KAFKA_GO = 'github.com/segmentio/kafka-go@v0.4.51'
 OLD_KAFKA_PYTHON, SIX = 'kafka-python==2.0.2', 'six==1.17.0'
-CONFLUENT_KAFKA = 'confluent-kafka==2.16.2'
+CONFLUENT_KAFKA = 'confluent-kafka==2.17.0'
 TELEGRAF = 'github.com/influxdata/telegraf/cmd/telegraf@v1.32.3'  # the oldest that docs/connect/modbus.md allows
 PAHO_MQTT = 'paho-mqtt==2.2.0'
-TESTCONTAINERS = 'testcontainers==4.13.2'
+TESTCONTAINERS = 'testcontainers==4.16.0'
 PYMONGO = 'pymongo==4.21.0'
-AXE_CORE = 'axe-core@4.10.3'
-OIDC_PROVIDER = 'oidc-provider@9.16.1'
+AXE_CORE = 'axe-core@4.14.2'
+OIDC_PROVIDER = 'oidc-provider@9.18.0'
 ARTEMIS = '2.58.0'
 CACHE = Path(kafka.CACHE).parent
 

@@ -1,4 +1,4 @@
-"""librdkafka, through Debian's python3-confluent-kafka."""
+"""librdkafka, through confluent-kafka."""
 import os, subprocess, threading, time
 from confluent_kafka import Consumer, KafkaError, KafkaException, OFFSET_BEGINNING, Producer, TopicPartition
 from confluent_kafka.admin import AdminClient, ConfigResource, NewPartitions, NewTopic
