@@ -24,6 +24,8 @@ class Tally:
             self.count(report)
 
     def pytest_runtest_logreport(self, report):
+        if report.passed and isinstance(report, pytest.SubtestReport):  # Its test counts.
+            return
         if not report.passed or (report.when == 'call' and not harness.cases_of_programs):
             self.count(report)
         self.counts.update(harness.cases_of_programs)
