@@ -59,11 +59,32 @@ std::vector<FlagSpec> mentioned_flags(std::vector<FlagSpec> specs, int argc, con
   return specs;
 }
 
+// CLI11 gives a flag the next word, whatever that is.
+Status check_values(const std::vector<FlagSpec>& specs, int argc, const char* const* argv) {
+  for (int i = 1; i + 1 < argc && std::string_view(argv[i]) != "--"; ++i) {
+    const std::string_view flag = argv[i], next = argv[i + 1];
+    const auto needs_value = [&](const FlagSpec& spec) {
+      return !spec.is_switch && (flag == spec.flag || flag == flag_like_key(spec));
+    };
+    if (looks_like_flag(next) && (flag == "--config" || std::ranges::any_of(specs, needs_value)))
+      return Error{Code::invalid,
+                   fmt::format("{0}: expected a value, got the flag {1}; if that is the value, write {0}={1}", flag,
+                               next.substr(0, next.find('=')))};
+  }
+  return Ok{};
+}
+
 }  // namespace
+
+bool looks_like_flag(std::string_view word) {
+  const std::string_view name = word.substr(0, word.find('='));
+  return word == "-h" || (name.starts_with("--") && name.find_first_of(" \t\r\n") == std::string_view::npos);
+}
 
 Result<Flags> parse_flags(const std::vector<FlagSpec>& specs, int argc, const char* const* argv,
                           std::vector<std::string>* words) {
   const std::vector<FlagSpec> used = mentioned_flags(specs, argc, argv);
+  TRY(check_values(used, argc, argv));
   CLI::App app;
   if (words) app.add_option("words", *words);
   app.set_help_flag();  // ours is made from the table of settings

@@ -1,6 +1,7 @@
 #pragma once
 // The command line, taken apart by CLI11, which is included in flags.cc only.
 #include <string>
+#include <string_view>
 #include <utility>
 #include <vector>
 
@@ -22,6 +23,10 @@ struct Flags {
   std::vector<std::pair<std::string, std::string>> each;    // the same, not joined
 };
 
+// "--dry-run", "--name=a b" and "-h", but not "-1h" or the comment "-- why" of SQL.
+bool looks_like_flag(std::string_view word);
+
+// A flag never takes another one as its value, since a script's empty variable would turn --dry-run into a name.
 // Code::invalid with one sentence if it cannot be understood. Arguments that are no flags need `words`.
 Result<Flags> parse_flags(const std::vector<FlagSpec>& specs, int argc, const char* const* argv,
                           std::vector<std::string>* words = nullptr);

@@ -1,5 +1,6 @@
 #include "edge-agent/upgrade/adapters/command_line.h"
 
+#include "common/config/flags.h"
 #include "common/config/table.h"
 #include "common/text/strings.h"
 
@@ -12,6 +13,8 @@ CommandLine read_command_line(const char* const* argv) {
     const bool joined = value.find('=') != std::string_view::npos;
     const std::string_view flag = text::take_until(value, '=');
     if (!joined && argv[1] != nullptr) value = argv[1];
+    // The agent refuses such a line, and no launcher shall make a folder for it first.
+    if (!joined && (flag == "--config" || flag == "--data") && config::looks_like_flag(value)) line.runs_once = true;
     if (flag == "--config") line.config_file = value;
     if (flag == "--data") line.data = value;
     for (const char* once :

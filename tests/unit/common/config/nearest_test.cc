@@ -30,5 +30,28 @@ TEST(Nearest, AnUnknownFlagGetsTheNearestOne) {
   EXPECT_TRUE(flags.error().what.ends_with("; did you mean --listen?")) << flags.error().what;
 }
 
+Result<Flags> parsed(std::vector<const char*> words) {
+  words.insert(words.begin(), "program");
+  std::vector<std::string> rest;
+  return parse_flags({{"the.name", "--the-name"}, {"dry_run", "--dry-run", true}}, static_cast<int>(words.size()),
+                     words.data(), &rest);
+}
+
+TEST(Flags, NoneTakesAnotherAsItsValue) {
+  for (const char* flag : {"--the-name", "--config"})
+    for (const char* next : {"--dry-run", "--dry_run", "--mistyped", "--the-name=a b", "-h"}) {
+      const auto flags = parsed({flag, next});
+      ASSERT_FALSE(flags) << flag << ' ' << next;
+      EXPECT_TRUE(flags.error().what.starts_with(std::string(flag) + ": expected a value, got the flag"));
+    }
+}
+
+TEST(Flags, AValueMayStillBeginWithADash) {
+  for (const char* value : {"-1h", "-", "-- why\nSELECT 1"})
+    EXPECT_EQ(parsed({"--the-name", value})->values.at(0).second, value);
+  EXPECT_EQ(parsed({"--the-name=--dry-run"})->values.at(0).second, "--dry-run");
+  EXPECT_EQ(parsed({"--the-name=", "--dry-run"})->values.size(), 2U);
+}
+
 }  // namespace
 }  // namespace edgelog::config
