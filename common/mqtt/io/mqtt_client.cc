@@ -467,6 +467,8 @@ struct MqttClient::State : std::enable_shared_from_this<MqttClient::State> {
   }
 
   void connect() {
+    // Before 1.3.17, a client that connects again leaks the proxy's former address. Only its end frees that.
+    if (options.relayed && std::exchange(paho_is_used, true)) make_paho();
     phase = Phase::connecting;
     reached_server = true;
     attempted_at = boottime_now();
@@ -484,8 +486,8 @@ struct MqttClient::State : std::enable_shared_from_this<MqttClient::State> {
     }
   }
 
-  void start() {
-    if (const auto warning = clear_text_password(options); !warning.empty()) LOG(warning, "{}", warning);
+  // A former client goes after the new one is made: Paho stops its threads with its last client, and waits for them.
+  void make_paho() {
     const ::mqtt::create_options create = [] {
       ::mqtt::create_options made(MQTTVERSION_5);
       made.set_send_while_disconnected(false);
@@ -502,6 +504,11 @@ struct MqttClient::State : std::enable_shared_from_this<MqttClient::State> {
       lost(with_detail(session_ended(options, static_cast<int>(reason)),
                        properties.contains(words) ? ::mqtt::get<std::string>(properties, words) : ""));
     });
+  }
+
+  void start() {
+    if (const auto warning = clear_text_password(options); !warning.empty()) LOG(warning, "{}", warning);
+    make_paho();
     // No v5 properties here: Paho C++ 1.2.0 passes this object on by value, and a copy keeps a dangling
     // pointer to them. None are needed: an absent session expiry is 0, an absent receive maximum 65,535.
     connect_options.set_mqtt_version(MQTTVERSION_5);
@@ -575,7 +582,7 @@ struct MqttClient::State : std::enable_shared_from_this<MqttClient::State> {
   std::uint64_t next_ticket = 1, first_ticket = 1;
   std::size_t window = 0, in_flight = 0;
   bool hurried = false, reached_server = false;  // of the latest attempt
-  bool closed = false;
+  bool paho_is_used = false, closed = false;
 
   std::mutex mutex;
   std::deque<Event> inbox;

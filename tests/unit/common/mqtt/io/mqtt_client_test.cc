@@ -4,6 +4,7 @@
 #include <arpa/inet.h>
 #include <fmt/format.h>
 #include <gtest/gtest.h>
+#include <malloc.h>
 #include <sys/socket.h>
 #include <unistd.h>
 
@@ -16,12 +17,6 @@
 #include "common/mqtt/io/session_link.h"
 #include "tests/support/bare_mqtt.h"
 #include "tests/support/mosquitto.h"
-
-// Before 1.3.17, Paho's C library forgets to free a proxy's address when a client connects again. It has no symbols by
-// which to name that alone. A client that we fail to destroy is still reported, by its C++ part.
-extern "C" const char* __lsan_default_suppressions() { return "leak:libpaho-mqtt3as.so"; }  // NOLINT
-// Its count of such leaks would pass for a report.
-extern "C" const char* __lsan_default_options() { return "print_suppressions=0"; }  // NOLINT
 
 namespace edgelog::io {
 namespace {
@@ -149,6 +144,33 @@ TEST_F(PahoClientTest, AClientInAHurryDoesNotWaitForItsTurn) {
   run();
   EXPECT_EQ(sessions, 2);
   EXPECT_GT(client->crowded_until(), Instant{});
+}
+
+// EDGELOG_RECONNECTS=10000 makes a longer run. Under a sanitizer, whose heap mallinfo2() does not see, its own check of
+// leaks stands in.
+TEST_F(PahoClientTest, ReconnectingThroughTheRelayDoesNotGrow) {
+  const char* const given = std::getenv("EDGELOG_RECONNECTS");
+  const std::int64_t warm_up = 300, counted = given ? std::stol(given) : 1000;
+  Mosquitto server;
+  std::vector<std::unique_ptr<MqttClient>> clients(10);
+  std::int64_t sessions = 0, before = 0, after = 0;
+  for (std::size_t i = 0; i < clients.size(); ++i) {
+    MqttOptions options = options_for(server, fmt::format("client-{}", i));
+    options.relayed = true;
+    options.backoff_max = options.backoff_min;
+    MqttHandlers handlers;
+    handlers.connected = [&, i] {
+      if (++sessions == warm_up) before = static_cast<std::int64_t>(mallinfo2().uordblks);
+      if (sessions == warm_up + counted) after = static_cast<std::int64_t>(mallinfo2().uordblks);
+      if (sessions >= warm_up + counted) return loop_.stop();
+      std::ignore = clients[i]->publish_unconfirmed("t/#", {}, {});  // The server ends the session for that topic.
+    };
+    clients[i] = std::make_unique<MqttClient>(loop_, options, handlers);
+    clients[i]->start();
+  }
+  run();
+  RecordProperty("growth_bytes", std::to_string(after - before));
+  EXPECT_LT(after - before, 200'000);  // The leak had 400 bytes a session; clients in mid-handshake make it vary.
 }
 
 TYPED_TEST(MqttClientTest, TellsOfARefusedPublish) {
