@@ -109,11 +109,53 @@ class Subscribing(harness.TestCase):
         self.assertNotIn('misses', self.subscribe(0))
 
         self.retain('floor2/kitchen/online', 'false')
-        shown = self.subscribe(1)
-        self.assertIn('misses the messages and alarms of floor2/kitchen', shown)
-        [line] = [one for one in shown.splitlines() if one.startswith('  filters')]
-        self.assertEqual(tomllib.loads(line)['filters'], [*made['filters'], 'floor2/+/events/rpc', 'floor2/+/online'])
-        self.assertEqual(self.inputs(), [made])
+        self.assertIn('Gave the input shelly filters for floor2/kitchen', self.subscribe(0))
+        self.assertEqual(self.inputs(), [made | {'filters': [*made['filters'], 'floor2/+/events/rpc', 'floor2/+/online']}])
+
+    def test_it_writes_filters_into_the_owners_inputs_and_keeps_the_other_lines(self):
+        self.retain('floor1/kitchen/online', 'true')
+        self.retain('tele/plug/LWT')
+        own = (
+            f'{self.config.read_text()}[[input]]  # plugs\nname = "t"\nmapping = "tasmota"\n'
+            f'filters = [\n  "tele/lamp/+",\n]\nport = {self.port}\n[[input]]\nport = {self.port}\nmapping = "shelly"  # last'
+        )
+        write_text(self.config, own)
+        self.subscribe(0)
+        tasmota, shelly = self.inputs()
+        self.assertEqual(tasmota['filters'], ['tele/lamp/+', 'tele/#', 'stat/#'])
+        self.assertIn('floor1/+/events/rpc', shelly['filters'])
+        others = [re.sub(r'filters = [^]]*]\n', '', text).strip() for text in (own, self.config.read_text())]
+        self.assertEqual(*others)
+
+        write_text(self.config, f'input = [{{ mapping = "shelly", port = {self.port} }}]\ndata = "{self.folder}/data"\n')
+        self.assertRegex(self.subscribe(2), 'by hand.*filters = .*floor1')
+
+    def test_a_server_that_refuses_filters_hides_no_usual_sender_and_is_named(self):
+        plugins = list(Path('/usr/lib').glob('*/mosquitto_dynamic_security.so'))
+        self.assertTrue(plugins, "Debian's package mosquitto has this plugin")
+        rules = {
+            'defaultACLAccess': dict.fromkeys(('publishClientSend', 'publishClientReceive', 'subscribe'), True),
+            'anonymousGroup': 'all',
+            'groups': [{'groupname': 'all', 'roles': [{'rolename': 'r'}]}],
+            'roles': [
+                {
+                    'rolename': 'r',
+                    'acls': [{'acltype': 'subscribeLiteral', 'topic': one, 'allow': False} for one in ('#', 'stat/#')],
+                }
+            ],
+        }
+        port, file = harness.free_port(), write_text(self.folder / 'rules.json', json.dumps(rules))
+        settings = (
+            f'user root\nlistener {port} 127.0.0.1\nallow_anonymous true\nplugin {plugins[0]}\nplugin_opt_config_file {file}\n'
+        )
+        self.start('strict', find_mosquitto(), '-c', write_text(self.folder / 'strict.conf', settings))
+        harness.until(lambda: port_answers(port), 'Mosquitto listens')
+        for topic, payload in ('tele/plug/LWT', 'Online'), ('hall/online', 'true'):
+            publish = 'mosquitto_pub', '-h', '127.0.0.1', '-p', str(port), '-q', '1', '-r', '-t', topic, '-m', payload
+            subprocess.run(publish, check=True, timeout=60)
+        done = self.call('edgelog-agent', 'subscribe', '--config', self.config, '--server', f'127.0.0.1:{port}')
+        self.assertEqual((done.returncode, [one['mapping'] for one in self.inputs()]), (1, ['shelly', 'tasmota']))
+        self.assertRegex(done.stdout, r'were not found: #\n.*\n.*misses their messages and alarms: stat/#\n')
 
     def test_devices_that_a_base_topic_covers_get_no_second_input(self):
         self.retain('home/kitchen/online', 'true')
@@ -146,7 +188,8 @@ class Subscribing(harness.TestCase):
         self.assertNotIn('Added', self.subscribe(0))
 
         self.retain('east/top/bed/bath/bridge/tele/LWT')
-        self.assertRegex(self.subscribe(1), r'misses .* east/top/bed/bath/bridge/tele.*\n.*\n  filters = .*"(\+/){7}tele/\+"')
+        self.assertIn('filters for east/top/bed/bath/bridge/tele', self.subscribe(0))
+        self.assertRegex(self.config.read_text(), r'filters = .*"(\+/){7}tele/\+"')
 
     def test_it_reads_and_names_tasmotas_that_would_share_a_key(self):
         for topic in 'flat1/tele/plug/LWT', 'flat2/tele/plug/LWT', 'flat2/tele/lamp/LWT':

@@ -1,9 +1,11 @@
 #include "edge-agent/adapters/enrolment/subscribe_command.h"
 
 #include <fmt/format.h>
+#include <fmt/ranges.h>
 
 #include <cstdio>
 #include <filesystem>
+#include <functional>
 
 #include "common/base/hash.h"
 #include "common/config/flags.h"
@@ -13,6 +15,7 @@
 #include "common/io/files.h"
 #include "common/io/process.h"
 #include "common/mqtt/io/session_link.h"
+#include "common/text/printable.h"
 #include "edge-agent/adapters/enrolment/enrolment.h"
 #include "edge-agent/adapters/enrolment/heard_detectors.h"
 #include "edge-agent/adapters/enrolment/listen_plan.h"
@@ -25,8 +28,9 @@ namespace {
 
 constexpr const char* subscribe_help =
     R"(edgelog-agent subscribe: connects the agent to the site's MQTT server, where hubs such as Zigbee2MQTT publish.
-It tries the login, sees which hubs are there, adds their inputs to the agent's file, and prints the detectors that
-it hears and the settings that server and hubs need. Run it again after you have added a hub. docs/connect/hubs.md has more.
+It tries the login, sees which hubs are there, adds their inputs and filters to the agent's file, and prints the
+detectors that it hears and the settings that server and hubs need. Run it again after you have added a hub.
+docs/connect/hubs.md has more.
 
 Usage: edgelog-agent subscribe [FLAGS]
 
@@ -44,7 +48,7 @@ Flags:
   --data DIR            DATA itself
   --no-start            do not restart the service edgelog-agent
 
-Exit codes: 0 done, 1 failed or some senders are left out, 2 refused.
+Exit codes: 0 done, 1 failed or some senders may be left out, 2 refused.
 )";
 
 Result<io::MqttOptions> server_to_subscribe(const enrol::Form& given) {
@@ -68,12 +72,15 @@ Result<io::MqttOptions> server_to_subscribe(const enrol::Form& given) {
   return server;
 }
 
-// It has the client of the inputs, so it accepts the same servers and certificates.
-// Some servers refuse the filter for everything, so it asks for the usual topics too.
-Result<Survey> look_for_senders(const io::MqttOptions& server, Duration wait, HeardDetectors& detectors) {
+using Filters = std::vector<std::string>;
+using Hear = std::function<void(std::string_view topic, std::string_view payload)>;
+
+// Returns the filters that the server refuses. It has the client of the inputs, so it accepts the same servers and
+// certificates. Without `hear`, it asks for no retained messages.
+Result<Filters> listen_to(const io::MqttOptions& server, const Filters& filters, Duration wait, const Hear& hear) {
   io::Loop loop;
   io::Alarm end(loop, [&] { loop.stop(); });
-  Survey seen;
+  Filters refused;
   std::string failure = fmt::format("{}:{} does not answer; check --server", server.host, server.port);
   io::SessionLinkHandlers handlers;
   handlers.session.subscribed = [&](bool) {
@@ -85,28 +92,64 @@ Result<Survey> look_for_senders(const io::MqttOptions& server, Duration wait, He
     loop.stop();
   };
   handlers.session.message = [&](const mqtt::Publish& message, std::size_t) {
-    recognise_sender(message.topic, as_text(message.payload), seen);
-    detectors.hear(message.topic, as_text(message.payload));
+    if (hear) hear(message.topic, as_text(message.payload));
     return true;
   };
   handlers.session.published = [](std::uint64_t, std::uint8_t) {};
-  handlers.session.refused = [](const mqtt::Refusals&) {};
+  handlers.session.refused = [&](const mqtt::Refusals& now) { refused = now.filters; };
   handlers.session.granted = [](const std::string&) {};
   handlers.received = [] {};
   mqtt::SessionOptions session;
   session.expiry = Duration{0};
-  for (const char* filter : {"zigbee2mqtt/bridge/state", "homeassistant/#", "#"})
-    session.filters.push_back({filter, mqtt::Qos::at_most_once, true});
+  for (const std::string& filter : filters) session.filters.push_back({filter, mqtt::Qos::at_most_once, bool{hear}});
   io::SessionLink client(loop, server, std::move(session), std::move(handlers));
   end.wake_at(io::boottime_now() + seconds(60));
   client.start();
   loop.run();
   if (!failure.empty()) return Error{Code::io, failure};
+  return refused;
+}
+
+// EMQX refuses the filter for everything by default, so then this asks for the usual topics of each sender.
+Result<Survey> look_for_senders(const io::MqttOptions& server, Duration wait, HeardDetectors& detectors) {
+  Survey seen;
+  const Hear hear = [&](std::string_view topic, std::string_view payload) {
+    recognise_sender(topic, payload, seen);
+    detectors.hear(topic, payload);
+  };
+  seen.refused = TAKE(listen_to(server, {"zigbee2mqtt/bridge/state", "homeassistant/#", "#"}, wait, hear));
+  if (std::ranges::count(seen.refused, "#") == 0) {
+    seen.refused.clear();
+  } else {
+    const auto more = TAKE(listen_to(server, usual_filters(), wait, hear));
+    std::ranges::copy(more, std::back_inserter(seen.refused));
+  }
   if (!seen.empty()) return seen;
-  return Error{
-      Code::io,
-      "the login works, but no hub that we know has published there. Start the hub, let this user "
-      "read its topics, or look for longer with --wait; docs/connect/inputs.md shows how to add an input by hand"};
+  return Error{Code::io,
+               fmt::format("the login works, but {}no hub that we know has published there. Start the hub, let this "
+                           "user read its topics, or look for longer with --wait; docs/connect/inputs.md shows how to "
+                           "add an input by hand",
+                           seen.refused.empty() ? "" : "the server refuses the filter #, and under the usual topics ")};
+}
+
+// What the server's refusals hide from this search, and from the inputs.
+Result<std::string> refusals_warning(const io::MqttOptions& server, const Survey& seen, Filters needed) {
+  const auto shown = [](const Filters& all) { return text::printable(fmt::format("{}", fmt::join(all, ", "))); };
+  std::string warning;
+  if (!seen.refused.empty())
+    warning = fmt::format(
+        "The server refuses these filters, so senders under unusual topics were not found: {}\n"
+        "  Allow # to this login and run this command again, or add their inputs by hand: docs/connect/inputs.md.\n",
+        shown(seen.refused));
+  std::ranges::sort(needed);
+  needed.erase(std::ranges::unique(needed).begin(), needed.end());
+  if (needed.empty()) return warning;
+  const auto refused = TAKE(listen_to(server, needed, Duration{0}, {}));
+  if (refused.empty()) return warning;
+  return warning + fmt::format(
+                       "The server refuses these filters of the inputs, so the agent misses their messages and alarms: "
+                       "{}\n  Allow them to this login in the server's access rules.\n",
+                       shown(refused));
 }
 
 // As the folder's owner, who could otherwise make the file a link to any other.
@@ -146,22 +189,24 @@ Status subscribe_site(const std::string& file, const enrol::Form& given) {
       suits_packaged_input(server) || root.has("command") ? *content : without_unused_input(*content, data);
   const auto remaining = TAKE(config::Document::from_text(kept, file));
   const auto plan = TAKE(plan_subscribing(remaining.root(), server, password_file, seen));
-  TRY(config::Document::from_text(kept + plan.inputs, file + " with a further [[input]]"));
+  const auto planned = TAKE(planned_file(kept, plan));
+  TRY(config::Document::from_text(planned, file + " with further inputs or filters"));
+  const auto refusals = TAKE(refusals_warning(server, seen, plan.filters));
   const auto store = [&] {
     return command_exit_code("subscribe", store_server_password(data, password_file, server.password));
   };
   if (!password_file.empty() && io::in_child_process(store) != 0) return Error{Code::io, file + " is unchanged"};
-  if (!plan.inputs.empty()) TRY(replace_for_owner(file, kept + plan.inputs, file));
-  if (!plan.inputs.empty() && kept != *content)
+  if (plan.changes_file()) TRY(replace_for_owner(file, planned, file));
+  if (plan.changes_file() && kept != *content)
     fmt::print("Removed the packaged input site, which has never had a server.\n");
   fmt::print("{}\n{}{}\n", plan.report, detectors.report(), plan.advice);
 
   const bool restarts = (root.has("id") || enrolment_files(data).may_exist()) && file == installed_config &&
                         given.text("data").empty() && given.text("no_start").empty() && can_control_service();
-  const Status applied = plan.inputs.empty() && password_file.empty() ? Status(Ok{}) : apply_new_inputs(restarts);
-  if (plan.missed.empty()) return applied;
-  fmt::print("\n{}", plan.missed);
-  return applied ? Status(Error{Code::io, "some senders are missed or share a key; see above"}) : applied;
+  const Status applied = !plan.changes_file() && password_file.empty() ? Status(Ok{}) : apply_new_inputs(restarts);
+  if (plan.missed.empty() && refusals.empty()) return applied;
+  fmt::print("\n{}{}", plan.missed, refusals);
+  return applied ? Status(Error{Code::io, "some senders may be missed, or share a key; see above"}) : applied;
 }
 
 }  // namespace

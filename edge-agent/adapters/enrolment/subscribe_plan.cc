@@ -7,6 +7,7 @@
 #include <map>
 
 #include "common/text/printable.h"
+#include "common/text/utf8.h"
 #include "edge-agent/adapters/enrolment/input_topics.h"
 #include "edge-agent/adapters/enrolment/inputs_max.h"
 #include "edge-agent/adapters/enrolment/same_machine.h"
@@ -132,9 +133,19 @@ std::set<std::string> unread_shellies(std::set<std::string> prefixes, const std:
   return prefixes;
 }
 
+std::string first_and_more(const std::string& first, std::size_t count) {
+  return text::printable(first) + (count > 1 ? fmt::format(" (and {} more)", count - 1) : "");
+}
+
 std::string missed_senders(const std::string& first, std::size_t count) {
-  return fmt::format("The agent misses the messages and alarms of {}{}", text::printable(first),
-                     count > 1 ? fmt::format(" (and {} more)", count - 1) : "");
+  return "The agent misses the messages and alarms of " + first_and_more(first, count);
+}
+
+// Where a line begins; the first is 1.
+std::size_t offset_of_line(std::string_view content, std::size_t line) {
+  std::size_t at = 0;
+  for (; line > 1 && at < content.size(); --line) at = std::min(content.find('\n', at), content.size() - 1) + 1;
+  return at;
 }
 
 // The levels around a Tasmota's Topic are not in its key, so one device would end the alarms of another.
@@ -195,9 +206,8 @@ class SubscribePlanner {
     const auto known = std::ranges::find_if(inputs_, [&](const auto& one) { return reads_sender(one, sender); });
     const bool lacks_shellies = sender.mapping == shelly_mapping && !shellies_.empty();
     if (known == inputs_.end()) {
-      const auto usual = lacks_shellies ? topics_of_new_input(std::string(shelly_mapping), "") : InputTopics{};
-      add_input(sender,
-                lacks_shellies ? filters_line(usual.filters, with_shelly_prefixes(usual.filters, shellies_)) : "");
+      const auto usual = topics_of_new_input(std::string(sender.mapping), sender.base_topic).filters;
+      add_input(sender, usual, lacks_shellies ? with_shelly_prefixes(usual, shellies_) : usual);
       return Ok{};
     }
     if (is_hub_sender(sender) && known->text("kind", "") == "mqtt-proxy")
@@ -206,9 +216,8 @@ class SubscribePlanner {
                                               name_of_input(*known), sender.mapping)};
     keep_input(*known);
     if (!lacks_shellies) return Ok{};
-    const std::vector<std::string> present = topics_of_input(*known).filters;
-    ask_for_filters(missed_senders(*shellies_.begin(), shellies_.size()) + ", which looks like a Shelly", *known,
-                    filters_line(present, with_shelly_prefixes(present, shellies_)));
+    widen_input(*known, with_shelly_prefixes(topics_of_input(*known).filters, shellies_),
+                first_and_more(*shellies_.begin(), shellies_.size()));
     return Ok{};
   }
 
@@ -256,9 +265,7 @@ class SubscribePlanner {
       return true;
     };
     if (std::erase_if(unread, is_its_own) > 0) keep_input(input);
-    if (!missed.empty())
-      ask_for_filters(missed_senders(missed.front(), missed.size()) + ", or of Zigbee devices behind it", input,
-                      filters_line(topics.filters, needed));
+    if (!missed.empty()) widen_input(input, needed, first_and_more(missed.front(), missed.size()));
   }
 
   void add_tasmota_input(const std::string& base_topic, const std::vector<TasmotaDevice>& devices,
@@ -270,12 +277,13 @@ class SubscribePlanner {
       return std::ranges::any_of(needed, [&](const std::string& ours) { return filter_covers(ours, theirs); });
     };
     if (usual.has_rule_for(devices.front().readings_topic()) && std::ranges::none_of(taken, is_doubled))
-      return add_input({{}, tasmota_mapping, base_topic}, filters_line(usual.filters, needed));
+      return add_input({{}, tasmota_mapping, base_topic}, usual.filters, needed);
     plan_.missed += missed_senders(devices.front().name(), devices.size()) +
                     ". Add an input with its FullTopic as base_topic by hand: docs/connect/mappings.md.\n";
   }
 
-  void add_input(const SeenSender& sender, const std::string& filters) {
+  void add_input(const SeenSender& sender, const std::vector<std::string>& usual,
+                 const std::vector<std::string>& needed) {
     if (const auto other = reader_elsewhere(root_, server_, sender, senders_)) {
       plan_.missed += doubling_warning(*other, sender);
       return;
@@ -289,18 +297,24 @@ class SubscribePlanner {
     std::string name = family_of(sender.mapping);
     for (int number = 2; !names_.insert(name).second; ++number)
       name = fmt::format("{}-{}", family_of(sender.mapping), number);
-    plan_.inputs += subscriber_table(name, sender, server_, password_file_, filters);
+    plan_.inputs += subscriber_table(name, sender, server_, password_file_, filters_line(usual, needed));
+    std::ranges::copy(needed, std::back_inserter(plan_.filters));
     plan_.report += fmt::format("Added the input {} with the mapping {}.\n", name, sender.mapping);
   }
 
   void keep_input(const config::Table& input) {
+    if (input.text("kind", "mqtt") == "mqtt" && input.text("user", "") == server_.user)
+      std::ranges::copy(topics_of_input(input).filters, std::back_inserter(plan_.filters));
     plan_.report += fmt::format("Kept the input {}, which has the mapping {}.\n", name_of_input(input),
                                 input.text("mapping", "json"));
   }
 
-  void ask_for_filters(const std::string& missed, const config::Table& input, const std::string& line) {
-    plan_.missed += fmt::format("{}.\n  Set this line in the input {}, and restart the agent:\n  {}", missed,
-                                name_of_input(input), line);
+  void widen_input(const config::Table& input, const std::vector<std::string>& needed, const std::string& senders) {
+    const char* const key = input.has("filters") ? "filters" : "mapping";
+    const auto [first, last] = input.lines(key);
+    plan_.edits.push_back({name_of_input(input), filters_line({}, needed), key, first, last});
+    std::ranges::copy(needed, std::back_inserter(plan_.filters));
+    plan_.report += fmt::format("Gave the input {} filters for {}.\n", name_of_input(input), senders);
   }
 
   const config::Table& root_;
@@ -318,6 +332,23 @@ class SubscribePlanner {
 Result<SubscribePlan> plan_subscribing(const config::Table& root, const io::MqttOptions& server,
                                        const std::string& password_file, const Survey& survey) {
   return SubscribePlanner(root, server, password_file).make(survey);
+}
+
+Result<std::string> planned_file(std::string content, const SubscribePlan& plan) {
+  std::vector<FiltersEdit> edits = plan.edits;
+  std::ranges::sort(edits, std::greater{}, &FiltersEdit::first_line);
+  if (!edits.empty() && !content.ends_with('\n')) content += '\n';
+  for (const FiltersEdit& edit : edits) {
+    const std::size_t begin = offset_of_line(content, edit.first_line),
+                      end = offset_of_line(content, edit.last_line + 1);
+    if (!text::trim(std::string_view(content).substr(begin, end - begin)).starts_with(edit.key))
+      return Error{Code::invalid, fmt::format("the input {} has no line of its own for `{}`, so set this there by "
+                                              "hand, and run this command again: {}",
+                                              edit.input, edit.key, edit.line.substr(0, edit.line.size() - 1))};
+    const std::size_t from = edit.key == "filters" ? begin : end;
+    content.replace(from, end - from, edit.line);
+  }
+  return content + plan.inputs;
 }
 
 }  // namespace edgelog::agent

@@ -52,6 +52,14 @@ void recognise_hubs(std::string_view topic, Survey& survey) {
 
 }  // namespace
 
+std::vector<std::string> usual_filters() {
+  std::vector<std::string> filters{"zigbee2mqtt/#", "tele/#", "shellies/#", "zwave/_CLIENTS/#", "events/#"};
+  for (const char* front : {"+/", "+/+/"})
+    for (const char* end : {"bridge/state", "tele/LWT", "tele/+/LWT", "online", "events/rpc"})
+      filters.push_back(std::string(front) + end);
+  return filters;
+}
+
 void recognise_sender(std::string_view topic, std::string_view payload, Survey& survey) {
   if (!is_followable(topic)) return;
   if (auto device = TasmotaDevice::of_will(topic)) add_within_limit(survey.tasmotas, std::move(*device), survey);

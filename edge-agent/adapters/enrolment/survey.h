@@ -3,6 +3,7 @@
 #include <set>
 #include <string>
 #include <string_view>
+#include <vector>
 
 #include "edge-agent/adapters/enrolment/tasmota_topics.h"
 
@@ -24,10 +25,14 @@ struct Survey {
   SeenSenders senders;
   std::set<std::string> shelly_prefixes;
   std::set<TasmotaDevice> tasmotas;
-  bool is_cut_off = false;  // There were more than it keeps.
+  bool is_cut_off = false;           // There were more than it keeps.
+  std::vector<std::string> refused;  // filters of the search, if the server has refused #
 
   bool empty() const { return senders.empty() && shelly_prefixes.empty() && tasmotas.empty(); }
 };
+
+// They find the senders under their default topics, and those with one or two further levels.
+std::vector<std::string> usual_filters();
 
 void recognise_sender(std::string_view topic, std::string_view payload, Survey& survey);
 
