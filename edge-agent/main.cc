@@ -14,6 +14,7 @@
 #include "common/http/message.h"
 #include "common/io/process.h"
 #include "edge-agent/adapters/agent_config.h"
+#include "edge-agent/adapters/buffer_size.h"
 #include "edge-agent/adapters/drain.h"
 #include "edge-agent/adapters/enrolment/enrol_command.h"
 #include "edge-agent/adapters/enrolment/former_server.h"
@@ -91,6 +92,9 @@ class AgentProcess {
     auto folder = DataFolder::open(config_.data);
     if (!folder) return std::move(folder).error();
     folder_ = std::make_unique<DataFolder>(std::move(*folder));
+    if (config_.log_bytes_max.value() == 0)
+      config_.core.log_bytes_max = std::max(settle_buffer_bytes(config_.data, config_.core.log_bytes_max),
+                                            messages_per_log_min * config_.message_bytes_max.value());
     auto plan = liaison_.first_plan();
     TRY(plan);
     LogOptions options;

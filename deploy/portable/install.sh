@@ -240,7 +240,7 @@ repeat_consent() {
 warn_of_small_disk() {
   free=$(df -Pk "$data/" 2>/dev/null | awk 'NR == 2 { print int($4 / 1024) }')
   [ "${free:-1024}" -ge 1024 ] || grep -q '^[[:space:]]*log_bytes_max' "$config" ||
-    echo "Only $free MiB are free there, so a long outage would fill that disk. Prefer a larger one, or set log_bytes_max."
+    echo "Only $free MiB are free there, so the buffer for an outage is small. Prefer a larger disk."
 }
 
 install_agent() {
@@ -293,7 +293,7 @@ remove_agent() {
 data="" action=install_agent
 case "$#:${1:-}" in
   0:) ;;
-  2:--data) data=${2%/}; [ -n "$data" ] || refuse "--data: expected a folder for the agent alone" ;;
+  2:--data) data=${2%/}; [ -n "${data##-*}" ] || refuse "--data: expected a folder for the agent alone" ;;
   1:--remove) action=remove_agent ;;
   1:--help | 1:-h) usage; exit ;;
   *) usage >&2; exit 2 ;;

@@ -209,10 +209,8 @@ void raise_log_bound(std::int64_t& bytes) {
 
 Status apply_size_limits(AgentConfig& config) {
   const std::int64_t message = config.message_bytes_max.value();
-  config.core.log_bytes_max = config.log_bytes_max.value();
+  if (config.log_bytes_max.value() > 0) config.core.log_bytes_max = config.log_bytes_max.value();
   raise_log_bound(config.core.log_bytes_max);
-  // Inputs stop an eighth below the log's bound, and what is under way then must still fit.
-  constexpr std::int64_t messages_per_log_min = 32;
   if (config.core.log_bytes_max < messages_per_log_min * message)
     return Error{Code::invalid,
                  fmt::format("log_bytes_max: expected at least {} times message_bytes_max", messages_per_log_min)};
@@ -419,10 +417,10 @@ void describe_settings(config::Settings& settings, AgentConfig& config) {
       "if it does not",
       "0: wait for room without limit, and not for the log; the agent sends the rest when it runs again");
   settings
-      .add("log_bytes_max", config.log_bytes_max, "bound of the log on disk, all streams; a small disk lowers it",
-           "a small machine's spare space; below 64 MiB, which leave room beside the WAL, what is set aside, and "
-           "sources, it is taken for that")
-      .range = {1 << 20, std::int64_t{1} << 50};
+      .add("log_bytes_max", config.log_bytes_max, "bound of the log on disk, all streams; 0: a share of the disk",
+           "0: half of the disk's free space at the site's first start, at most 8 GiB, or 1 GiB at a site that began "
+           "before 0.11; a value below 64 MiB counts as 64 MiB")
+      .range = {0, std::int64_t{1} << 50};
   settings
       .add("round_linger", config.core.round_linger, "how long a round waits for more events before it is written",
            "a device's message is confirmed after it at the latest, except on flash; a due batch, 16 messages or 512 "

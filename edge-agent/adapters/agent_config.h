@@ -47,6 +47,9 @@ struct ManageConfig {
   std::vector<std::string> servers;
 };
 
+// Inputs stop an eighth below the log's bound, and what is under way then must still fit.
+inline constexpr std::int64_t messages_per_log_min = 32;
+
 struct AgentConfig {
   std::string id, site, data = "edgelog-agent-data", admin = "127.0.0.1:0";
   std::string uplink_host = "127.0.0.1", uplink_user, uplink_password, uplink_password_file;
@@ -56,8 +59,8 @@ struct AgentConfig {
   std::string uplink_proxy;
   io::Proxy proxy;  // of uplink_proxy, or of what stands in for it
   std::vector<std::string> uplink_servers, uplink_enrol;
-  std::vector<ServerName> servers;  // of uplink_servers or uplink_host
-  config::ByteSize message_bytes_max{512 << 10}, log_bytes_max{Config{}.log_bytes_max};
+  std::vector<ServerName> servers;                                  // of uplink_servers or uplink_host
+  config::ByteSize message_bytes_max{512 << 10}, log_bytes_max{0};  // 0: see buffer_size.h
   bool dead_letters = true;
   Duration linger{0};
   std::string compression = "gzip", link = "normal", flash = "auto";

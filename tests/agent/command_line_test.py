@@ -1,5 +1,6 @@
 """The agent's own command line."""
 
+import shutil
 import socket
 import subprocess
 
@@ -63,6 +64,24 @@ class CommandLine(harness.TestCase):
         self.assertEqual(done.returncode, 1, done.stderr)
         self.assertIn(f'127.0.0.1:{port}', done.stderr)
         self.assertNotIn('is ready', done.stdout + done.stderr)
+
+    def test_only_a_new_site_takes_a_share_of_its_disk_and_then_keeps_it(self):
+        def run():
+            ports = '--admin', '127.0.0.1:0', '--uplink-host', '127.0.0.1', '--uplink-port', str(harness.free_port())
+            done = self.call('edgelog-agent', '--id', 'a1', '--data', record.parent, '--stdin', 'json', *ports, stdin='')
+            self.assertEqual(done.returncode, 0, done.stderr)
+            return done.stderr
+
+        record = self.folder / 'data/buffer-bytes'
+        self.assertIn('buffer holds up to', run())
+        share = min(shutil.disk_usage(self.folder).free / 2, 8 << 30)
+        self.assertAlmostEqual(int(record.read_text()), share, delta=share / 2)  # Other tests use this disk too.
+        record.write_text('123456789\n')
+        self.assertNotIn('buffer', run())
+        self.assertEqual(record.read_text(), '123456789\n')
+        record.unlink()  # as at a site of an earlier version
+        run()
+        self.assertFalse(record.exists())
 
     def test_a_subscribing_input_asks_for_a_session_that_never_expires(self):
         server = self.enterContext(socket.create_server(('127.0.0.1', 0)))

@@ -29,7 +29,7 @@ TEST(AgentConfig, ALogsBoundThatLeavesNoRoomBesideTheWalIsRaised) {
     EXPECT_EQ(read("log_bytes_max = " + std::to_string(set) + "\n", config), "");
     EXPECT_EQ(config.core.log_bytes_max, taken);
   }
-  EXPECT_NE(complaint("log_bytes_max = 1024\n").find("log_bytes_max"), std::string::npos);
+  EXPECT_NE(complaint("log_bytes_max = -1\n").find("log_bytes_max"), std::string::npos);
 }
 
 TEST(AgentConfig, AnInputWithoutAServerIsNeverOpenWithoutLogins) {
