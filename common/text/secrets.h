@@ -4,6 +4,7 @@
 // matter. A pattern that ends with a colon names only fields, and no level of an MQTT topic.
 #include <algorithm>
 #include <array>
+#include <string>
 #include <string_view>
 
 #include "common/text/numbers.h"
@@ -11,15 +12,19 @@
 
 namespace edgelog::text {
 
-// Words such as `code`, `key` and `pin` are secrets for one maker and harmless for the next, so they are not here.
+// The words `code` and `key` are secrets for one maker and harmless for the next, so they are not here.
 inline constexpr std::array common_secrets{
     // Logins. A topic's level may be a name that somebody chose, such as "Password safe", so it must fit more closely.
     "*password*:", "*passwd*:", "*password", "*password#", "*password_#", "*_password_*", "*passwd", "*passphrase",
     "*pwd:", "*secret:", "*secret_key", "*secretkey", "ha1:", "*access_token", "*accesstoken", "*auth_token",
-    "*authtoken", "*api_key", "*apikey",
+    "*authtoken", "*api_key", "*apikey", "*api_token", "*apitoken", "*refresh_token", "*refreshtoken", "*session_token",
+    "*sessiontoken", "*bearer_token", "*bearertoken", "*private_key", "*privatekey", "*encryption_key",
+    "*encryptionkey",
     // What opens a door or disarms an alarm.
     "*pin_code", "*pincode", "*passcode", "*alarm_code", "*action_code", "*admin_code", "*user_code", "*master_code",
-    "pairing_code*", "qrcode*:",
+    "*door_code", "*doorcode", "*gate_code", "*access_code", "*accesscode", "*keypad_code", "*keypadcode",
+    "*entry_code", "*entrycode", "*unlock_code", "*unlockcode", "lock_code", "lockcode", "*disarm_code", "arm_code",
+    "*security_code", "*securitycode", "*duress_code", "*usercode:", "pairing_code*", "qrcode*:",
     // Keys of radio networks.
     "*appkey*", "app_key", "app_s_key", "appskey", "nwk_key", "*nwk_s_*key", "nwkskey", "aeskey", "network_key"};
 
@@ -48,10 +53,27 @@ constexpr bool has_secret_stem(std::string_view name) {
 }
 static_assert(std::ranges::all_of(common_secrets, has_secret_stem));
 
+// These two are secrets only as the whole name of a field: Axis calls the id of a door `DoorToken`.
+inline bool is_pin_name(std::string_view field) {
+  return std::ranges::equal(field, std::string_view("pin"), {}, ascii_lower);
+}
+inline bool is_token_name(std::string_view field) {
+  return std::ranges::equal(field, std::string_view("token"), {}, ascii_lower);
+}
+
+// By its name alone, whose words may also have spaces or hyphens between them.
 inline bool is_common_secret(std::string_view field) {
-  return has_secret_stem(field) && std::ranges::any_of(common_secrets, [field](const char* one) {
-           return fits_pattern(field_pattern(one), field);
-         });
+  if (is_pin_name(field) || is_token_name(field)) return true;
+  if (!has_secret_stem(field)) return false;
+  std::string name(field);
+  std::ranges::replace_if(name, [](char c) { return c == ' ' || c == '-'; }, '_');
+  return std::ranges::any_of(common_secrets, [&](const char* one) { return fits_pattern(field_pattern(one), name); });
+}
+
+// A board's pin is called 4, "D4" or "GPIO17", while a PIN has at least four digits. `value` may be JSON.
+inline bool is_gpio_pin(std::string_view field, std::string_view value) {
+  constexpr std::size_t value_bytes_max = sizeof R"("GPIO17")" - 1;
+  return is_pin_name(field) && value.size() <= value_bytes_max && std::ranges::count_if(value, is_digit) < 4;
 }
 
 }  // namespace edgelog::text

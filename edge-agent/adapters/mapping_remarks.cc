@@ -29,6 +29,11 @@ void note_mute_detectors(const Intake& intake, std::vector<std::string>& notes) 
                     list));
 }
 
+void note_left_out(const Translator& translator, std::vector<std::string>& notes) {
+  for (const std::string& note : {translator.secrets_advice(), translator.sparkplug().unnamed_texts()})
+    if (!note.empty()) notes.push_back(note);
+}
+
 }  // namespace
 
 std::vector<std::string> mapping_notes(const Intake& intake) {
@@ -39,6 +44,7 @@ std::vector<std::string> mapping_notes(const Intake& intake) {
   if (std::string advice = intake.translator().sparkplug().advice(); !advice.empty())
     notes.push_back(std::move(advice));
   if (std::string advice = intake.translator().charset_advice(); !advice.empty()) notes.push_back(std::move(advice));
+  note_left_out(intake.translator(), notes);
   if (!intake.follows_all_retained())
     notes.push_back(
         fmt::format("the input follows its limit of {} retained topics; on further ones, it misses a state "
@@ -72,6 +78,9 @@ std::string mapping_html(const Intake& intake) {
     html += fmt::format("<p>Input {}: {}.</p>", input, http::escape_html(advice.text(1000)));
   if (const std::string advice = intake.translator().sparkplug().advice(); !advice.empty())
     html += fmt::format("<p>Input {}: {}.</p>", input, http::escape_html(advice));
+  std::vector<std::string> left_out;
+  note_left_out(intake.translator(), left_out);
+  for (const std::string& note : left_out) html += fmt::format("<p>Input {}: {}.</p>", input, http::escape_html(note));
   for (const std::string& entity : unread_entities(intake))
     html += fmt::format("<p>Input {} does not store {}.</p>", input, http::escape_html(entity));
   const auto topics = intake.unmatched();

@@ -84,8 +84,10 @@ class Trial {
   void show_findings() {
     for (const std::string& entity : translator_.entities().unread()) LOG(warning, "not stored: {}", entity);
     for (const EntityAdvice& advice : advise_on(translator_.entities())) LOG(warning, "{}", advice.text(1000));
-    if (const std::string advice = translator_.sparkplug().advice(); !advice.empty()) LOG(warning, "{}", advice);
-    if (const std::string advice = translator_.charset_advice(); !advice.empty()) LOG(warning, "{}", advice);
+    for (const std::string& advice : {translator_.sparkplug().advice(), translator_.charset_advice()})
+      if (!advice.empty()) LOG(warning, "{}", advice);
+    for (const std::string& note : {translator_.secrets_advice(), translator_.sparkplug().unnamed_texts()})
+      if (!note.empty()) LOG(info, "{}", note);
     for (const std::string& finding : review_.findings()) LOG(warning, "{}", finding);
     if (!unsubscribed_.empty())
       LOG(warning, "an input of the kind \"mqtt\" subscribes only to {}; for topics such as {}, give it `filters`",

@@ -116,6 +116,7 @@ struct EventRule {
   std::vector<ValueRule> value;                                        // empty: the whole payload, but for:
   bool rest = false;                                                   // with `value`: all other fields too
   std::vector<std::string> drop;                                       // fields that are left out of it
+  std::vector<std::string> asked_secrets;                              // the mapping's, which are left out too
   std::vector<std::string> numeric;  // text fields written as numbers where they are one
   std::vector<std::pair<std::string, std::vector<std::string>>> like;  // a field, or topic.NAME, fits one of these
   std::vector<std::string> unless;                                     // none of these fields is there

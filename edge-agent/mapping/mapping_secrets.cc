@@ -1,9 +1,13 @@
 #include "edge-agent/mapping/mapping_secrets.h"
 
+#include <fmt/format.h>
+#include <fmt/ranges.h>
+
 #include <algorithm>
 #include <iterator>
 
 #include "common/text/numbers.h"
+#include "common/text/printable.h"
 #include "common/text/secrets.h"
 #include "common/text/strings.h"
 #include "edge-agent/mapping/gap_record.h"
@@ -34,6 +38,13 @@ std::size_t end_of_member(std::string_view json, std::size_t at) {
   return at;
 }
 
+// Enough of it to tell a GPIO's pin from a PIN.
+std::string_view beginning_of_value(std::string_view json) {
+  constexpr std::size_t bytes_max = 32;
+  json = json.substr(std::min(json.find_first_not_of(json_space), json.size()), bytes_max);
+  return trim_payload(json.substr(0, end_of_member(json, 0)));
+}
+
 bool is_name_character(char c) {
   return text::is_digit(c) || c == '_' || (ascii_lower(c) >= 'a' && ascii_lower(c) <= 'z');
 }
@@ -50,7 +61,7 @@ bool remove_members(std::string_view json, std::string& out, Test is_unwanted) {
     if (colon == std::string_view::npos || json[colon] != ':') continue;
     std::string_view name = json.substr(begin + 1, at - begin - 2);
     text::skip(name, '@');  // an attribute of XML
-    if (!is_unwanted(name)) continue;
+    if (!is_unwanted(name, text::is_pin_name(name) ? beginning_of_value(json.substr(colon + 1)) : "")) continue;
     out += json.substr(copied, begin - copied);
     at = end_of_member(json, colon + 1);
     // One comma goes with the member: the one behind it, or else the one before it.
@@ -74,7 +85,32 @@ bool ends_with_secret(const Mapping& mapping, std::string_view word) {
          std::ranges::any_of(mapping.secrets, ends_it);
 }
 
+// Whether the word from `begin` to `end` is `token`, or a `pin` before four digits. It may follow \n or %22.
+bool is_whole_secret(std::string_view shown, std::size_t begin, std::size_t end) {
+  constexpr std::size_t value_bytes_max = 24;
+  const char before = begin == 0 ? ' ' : shown[begin - 1];
+  begin = std::min(end, begin + (before == '%' ? 2 : before == '\\' ? 1 : 0));
+  const std::string_view word = shown.substr(begin, end - begin), rest = shown.substr(end, value_bytes_max);
+  if (!text::is_pin_name(word)) return text::is_token_name(word);
+  return std::ranges::count_if(rest.substr(0, rest.find_first_of(",&}", 1)), text::is_digit) >= 4;
+}
+
 }  // namespace
+
+void LeftOutSecrets::add(std::string_view name) {
+  constexpr std::size_t names_max = 10, name_bytes_max = 64;
+  if (names_.size() < names_max && name.size() <= name_bytes_max && text::is_common_secret(name))
+    names_.insert(text::printable(name));
+}
+
+std::string LeftOutSecrets::advice(const Mapping& mapping) const {
+  std::vector<std::string_view> names;
+  for (const std::string& name : names_)
+    if (is_secret(mapping, name)) names.emplace_back(name);
+  if (names.empty()) return {};
+  return fmt::format("left out as secrets: {}; to store one, name it in a rule (docs/connect/own-mapping.md)",
+                     fmt::join(names, ", "));
+}
 
 void add_common_secrets(std::vector<std::string>& secrets) {
   for (const char* name : common_secrets)
@@ -89,16 +125,16 @@ bool any_is_secret(const std::vector<std::string>& secrets, const std::vector<st
   return std::ranges::any_of(names, [&](const std::string& name) { return is_secret_field(secrets, name); });
 }
 
-bool names_a_secret(const std::vector<std::string>& secrets, std::string_view topic) {
+std::string_view secret_level(const std::vector<std::string>& secrets, std::string_view topic) {
   while (!secrets.empty() && !topic.empty()) {
     const std::string_view level = text::take_until(topic, '/');
     // A pattern that ends with a slash names only levels.
     const auto fits = [&](std::string_view one) {
       return fits_pattern(one.ends_with('/') ? one.substr(0, one.size() - 1) : one, level);
     };
-    if (std::ranges::any_of(secrets, fits)) return true;
+    if (std::ranges::any_of(secrets, fits)) return level;
   }
-  return false;
+  return {};
 }
 
 bool is_secret(const Mapping& mapping, std::string_view field) {
@@ -106,17 +142,25 @@ bool is_secret(const Mapping& mapping, std::string_view field) {
          is_secret_field(mapping.secrets, field);
 }
 
+bool is_secret(const Mapping& mapping, std::string_view field, std::string_view value) {
+  return text::is_gpio_pin(field, value) ? is_secret_field(mapping.secrets, field) : is_secret(mapping, field);
+}
+
 bool any_is_secret(const Mapping& mapping, const std::vector<std::string>& fields) {
   return std::ranges::any_of(fields, [&](const std::string& field) { return is_secret(mapping, field); });
 }
 
-bool remove_secrets(const Mapping& mapping, std::string_view json, std::string& out) {
-  return remove_members(json, out, [&](std::string_view name) { return is_secret(mapping, name); });
+bool remove_secrets(const Mapping& mapping, std::string_view json, std::string& out, LeftOutSecrets* told) {
+  return remove_members(json, out, [&](std::string_view name, std::string_view value) {
+    if (!is_secret(mapping, name, value)) return false;
+    if (told != nullptr) told->add(name);
+    return true;
+  });
 }
 
 bool remove_unread_secrets(const Mapping& mapping, std::string_view json, std::string& out) {
-  return remove_members(json, out, [&](std::string_view name) {
-    return is_secret(mapping, name) || (name == binary_field && !mapping.secrets.empty());
+  return remove_members(json, out, [&](std::string_view name, std::string_view value) {
+    return is_secret(mapping, name, value) || (name == binary_field && !mapping.secrets.empty());
   });
 }
 
@@ -130,7 +174,8 @@ Bytes before_secrets(const Mapping& mapping, Bytes payload) {
     std::size_t end = at;
     while (end < shown.size() && is_name_character(shown[end])) ++end;
     const std::string_view word = shown.substr(at, end - at);
-    if ((hides_binary && word == binary_field) || ends_with_secret(mapping, word)) break;
+    if ((hides_binary && word == binary_field) || ends_with_secret(mapping, word) || is_whole_secret(shown, at, end))
+      break;
     at = std::max(end, at + 1);
   }
   return payload.first(at);
@@ -150,7 +195,7 @@ void find_asked_secrets(Mapping& mapping) {
     }
   }
   for (TopicRule& rule : mapping.topics)
-    for (EventRule& event : rule.events) std::ranges::copy(mapping.asked_secrets, std::back_inserter(event.drop));
+    for (EventRule& event : rule.events) event.asked_secrets = mapping.asked_secrets;
 }
 
 }  // namespace edgelog::agent

@@ -1,4 +1,5 @@
 #include "edge-agent/mapping/mapping_value.h"
+#include "common/text/secrets.h"
 
 #include <algorithm>
 #include <functional>
@@ -150,6 +151,15 @@ class ValueWriter {
       if (listed(names, field.name)) mark_done(&field);
   }
 
+  // What the rule drops, and the secrets that the mapping reads but does not store.
+  void leave_out(const EventRule& rule) {
+    leave_out(rule.drop);
+    for (const JsonField& field : fields_)
+      if (listed(rule.asked_secrets, field.name) &&
+          !text::is_gpio_pin(field.name.substr(field.name.rfind('.') + 1), field.raw))
+        mark_done(&field);
+  }
+
   // What is not done yet, of the object whose members begin at `at`.
   void others(std::size_t at) {
     const int depth = at < fields_.size() ? fields_[at].depth : 1;
@@ -294,7 +304,7 @@ ValueFault write_value(const EventRule& rule, const Template::Inputs& inputs, co
     else if (const ValueFault fault = writer.named(part); !fault.reason.empty())
       return fault;
   }
-  writer.leave_out(rule.drop);
+  writer.leave_out(rule);
   if (model || rule.rest) writer.leave_out(told);
   if (rule.others == Others::extra) {
     for (const JsonField& field : inputs.payload->fields) writer.alarms(field);
@@ -315,7 +325,7 @@ std::vector<Reading> readings_of(const EventRule& rule, const Template::Inputs& 
     writer.typed(part);
     writer.hand_over(part.name, part.stream, readings);
   }
-  writer.leave_out(rule.drop);
+  writer.leave_out(rule);
   writer.leave_out(told);
   writer.others_apart(readings);
   return readings;

@@ -101,6 +101,12 @@ std::string Sparkplug::advice() const {
       fleet::unnamed_metrics_advice, names, unnamed_.size() > named ? " and others" : "");
 }
 
+std::string Sparkplug::unnamed_texts() const {
+  if (unnamed_texts_ == 0) return {};
+  return fmt::format("Sparkplug texts that were left out, since without a name they may be passwords: {}",
+                     unnamed_texts_);
+}
+
 std::string_view Sparkplug::decode(std::string_view topic, Bytes payload, std::string& json) {
   overtaken_.reset();
   const Address address = address_of(topic);
@@ -111,6 +117,7 @@ std::string_view Sparkplug::decode(std::string_view topic, Bytes payload, std::s
   const auto visit = [&](SparkplugMetric& metric) {
     if (is_birth) announced.add(metric);
     if (known != nullptr) known->complete(metric);
+    unnamed_texts_ += metric.is_left_out() ? 1U : 0U;
     lacks_names = lacks_names || (metric.name.empty() && metric.has_alias);
   };
   SparkplugWriter out(json, address.type);

@@ -30,6 +30,8 @@ class Sparkplug {
 
   // A sentence about the nodes and devices whose metrics came with an alias that no birth has explained; or nothing.
   std::string advice() const;
+  // A sentence that counts the texts which were left out for lack of a name; or nothing.
+  std::string unnamed_texts() const;
 
   struct Overtaken {
     std::string node;
@@ -53,6 +55,7 @@ class Sparkplug {
 
   SparkplugBirths births_;
   std::optional<Overtaken> overtaken_;
+  std::uint64_t unnamed_texts_ = 0;
   std::set<SparkplugBirths::Owner> unnamed_;          // until their next birth
   std::map<std::string, Count, std::less<>> counts_;  // by node
 };

@@ -5,10 +5,11 @@
 
 namespace edgelog::agent {
 
+class LeftOutSecrets;
 class Mapping;
 
 // Takes out of what sparkplug.h has written the metrics that are named like a secret, also inside templates, and the
 // data sets with such a column.
-void remove_secret_metrics(const Mapping& mapping, std::string& json);
+void remove_secret_metrics(const Mapping& mapping, std::string& json, LeftOutSecrets& told);
 
 }  // namespace edgelog::agent

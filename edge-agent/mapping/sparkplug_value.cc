@@ -296,13 +296,14 @@ bool metric_value(std::string& out, std::uint32_t type, const ProtobufReader& fi
   }
 }
 
-bool write_metric(std::string& out, Bytes message, const Complete& complete, int templates) {
-  enum : std::uint32_t { field_name = 1, alias = 2, timestamp = 3, datatype = 4, historical = 5, transient = 6 };
-  enum : std::uint32_t { is_null = 7, meta_data = 8, property_set = 9, first_value = 10, last_value = 18 };
-  SparkplugMetric metric;
-  bool null = false;  // some encoders write a value of 0 beside it
+// What a metric says of itself. False: malformed. Some encoders write a value of 0 beside `null`.
+bool read_metric(Bytes message, SparkplugMetric& metric, bool& null) {
+  enum : std::uint32_t { field_name = 1, alias = 2, datatype = 4, is_null = 7, string_value = 15, bytes_value = 16 };
+  bool has_string = false, has_bytes = false;
   ProtobufReader all(message);
   while (all.next()) {
+    has_string |= all.field() == string_value;
+    has_bytes |= all.field() == bytes_value;
     if (all.field() == field_name) metric.name = all.text();
     if (all.field() == datatype) metric.type = static_cast<std::uint32_t>(all.number());
     if (all.field() == is_null) null = all.number() != 0;
@@ -310,8 +311,24 @@ bool write_metric(std::string& out, Bytes message, const Complete& complete, int
     metric.alias = all.number();
     metric.has_alias = true;
   }
-  if (all.malformed() || !is_utf8(metric.name)) return false;
+  const bool has_numbers =
+      metric.type >= type_int8_array && metric.type <= type_date_array && metric.type != type_string_array;
+  metric.has_text = !null && (has_string || (has_bytes && !has_numbers));
+  return !all.malformed() && is_utf8(metric.name);
+}
+
+// `out` ends with the comma before this metric, unless it is the first.
+bool write_metric(std::string& out, Bytes message, const Complete& complete, int templates) {
+  enum : std::uint32_t { timestamp = 3, historical = 5, transient = 6 };
+  enum : std::uint32_t { meta_data = 8, property_set = 9, first_value = 10, last_value = 18 };
+  SparkplugMetric metric;
+  bool null = false;
+  if (!read_metric(message, metric, null)) return false;
   complete(metric);
+  if (metric.is_left_out()) {
+    if (out.ends_with(',')) out.pop_back();
+    return true;
+  }
   const Complete members = [&](SparkplugMetric& member) {
     member.instance = metric.name;
     complete(member);

@@ -16,6 +16,10 @@ struct SparkplugMetric {
   std::uint32_t type = 0;
   std::uint64_t alias = 0;
   bool has_alias = false;
+  bool has_text = false;  // or bytes that may be texts
+
+  // Only its name would show whether it is a password.
+  bool is_left_out() const { return has_text && name.empty(); }
 };
 
 class SparkplugWriter {
@@ -25,7 +29,7 @@ class SparkplugWriter {
   void number(std::string_view name, std::uint64_t value);
   void string(std::string_view name, std::string_view value);
   void flag(std::string_view name);
-  // Adds one Metric. `complete` fills in what its birth said. False: malformed.
+  // Adds one Metric, unless it is left out. `complete` fills in what its birth said. False: malformed.
   bool metric(Bytes message, const std::function<void(SparkplugMetric&)>& complete);
   void finish();
 

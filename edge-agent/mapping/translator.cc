@@ -9,7 +9,6 @@
 #include "edge-agent/mapping/json_text.h"
 #include "edge-agent/mapping/mapping_lists.h"
 #include "edge-agent/mapping/mapping_observer.h"
-#include "edge-agent/mapping/mapping_secrets.h"
 #include "edge-agent/mapping/payload_charset.h"
 #include "edge-agent/mapping/payload_forms.h"
 #include "edge-agent/mapping/payload_xml.h"
@@ -101,7 +100,7 @@ void Translator::translate_one(const Payload& payload, bool retained) {
   message.snapshot = retained && !mapping_->snapshots;  // it comes at every connection, so it is no dead letter either
   if (topic_.size() > delivery_topic_bytes_max || !is_utf8(topic_))
     return message.snapshot ? void() : message.refuse("topic too long or not UTF-8");
-  if (names_a_secret(mapping_->secrets, topic_)) return;
+  if (const auto level = secret_level(mapping_->secrets, topic_); !level.empty()) return left_out_.add(level);
   const bool discovery = mapping_->device_classes && DeviceClasses::is_discovery(topic_);
   if (discovery || (mapping_->device_classes && DeviceClasses::is_attribute(topic_))) learn_classes(payload);
   if (!topic_.empty() && topic_ == mapping_->models.list_topic) return learn_models(payload);
@@ -123,13 +122,19 @@ void Translator::translate_one(const Payload& payload, bool retained) {
   if (reason == reason_too_large) return message.refuse(reason, size_fault(first_rule, message.payload));
   if (!reason.empty()) return message.refuse(reason);
   if (rule == nullptr) return message.refuse(reason_no_rule);
-  if (rule->ignore || (object_.bare && is_secret(*mapping_, object_.fields.front().name))) return;
+  if (rule->ignore || drops_bare_secret()) return;
   const bool plain_text = object_.bare && decoded_.empty() && object_.fields.front().kind == JsonKind::string &&
                           !trim_payload(as_text(payload.bytes)).starts_with('"');
   if (payload.json && plain_text) return message.refuse("not valid JSON");
   message.restarts = rule->sparkplug && Sparkplug::is_node_birth(topic_);
   if (const JsonField* list = list_of_messages(*rule, object_)) return translate_list(*rule, *list, payload.position);
   apply(*rule);
+}
+
+bool Translator::drops_bare_secret() {
+  if (!object_.bare || !is_secret(*mapping_, object_.fields.front().name, object_.fields.front().raw)) return false;
+  left_out_.add(object_.fields.front().name);
+  return true;
 }
 
 bool Translator::may_make_events(std::string_view topic) {
@@ -270,7 +275,7 @@ std::string Translator::charset_advice() const {
 std::string_view Translator::decode(const TopicRule*& rule, const Payload& payload) {
   if (rule->sparkplug) {
     if (const auto reason = sparkplug_.decode(topic_, payload.bytes, decoded_); !reason.empty()) return reason;
-    remove_secret_metrics(*mapping_, decoded_);
+    remove_secret_metrics(*mapping_, decoded_, left_out_);
   } else if (rule->binary) {
     decoded_ = binary_as_json(payload.bytes);
   } else if (!rule->columns.empty()) {
@@ -278,7 +283,7 @@ std::string_view Translator::decode(const TopicRule*& rule, const Payload& paylo
   } else {
     return decode_json(rule, text_of(payload));
   }
-  const bool had_secrets = remove_secrets(*mapping_, decoded_, without_secrets_);
+  const bool had_secrets = remove_secrets(*mapping_, decoded_, without_secrets_, &left_out_);
   return parse_(as_bytes(had_secrets ? without_secrets_ : decoded_), object_);
 }
 
@@ -287,7 +292,7 @@ std::string_view Translator::decode_json(const TopicRule*& rule, std::string_vie
     if (const auto fault = xml_as_json(text, rule->each, decoded_); !fault.empty()) return fault;
     text = decoded_;
   }
-  if (remove_secrets(*mapping_, text, without_secrets_)) text = without_secrets_;
+  if (remove_secrets(*mapping_, text, without_secrets_, &left_out_)) text = without_secrets_;
   const std::string_view reason = parse_(as_bytes(text), object_);
   if (!reason.empty() || object_.bare) return decode_bare(*rule, trim_payload(text), reason);
   if (!rule->bare.empty()) rule = mapping_->match(topic_, captures_);

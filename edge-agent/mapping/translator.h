@@ -13,6 +13,7 @@
 #include "edge-agent/mapping/hubs/entities.h"
 #include "edge-agent/mapping/mapping.h"
 #include "edge-agent/mapping/mapping_lists.h"
+#include "edge-agent/mapping/mapping_secrets.h"
 #include "edge-agent/mapping/sparkplug.h"
 
 namespace edgelog::agent {
@@ -91,10 +92,12 @@ class Translator {
   bool may_make_events(std::string_view topic);
   // What to do about messages that did not fit their encoding. Empty: there was none.
   std::string charset_advice() const;
+  std::string secrets_advice() const { return left_out_.advice(*mapping_); }
 
  private:
   Translated& add_message(const Payload& payload);
   void translate_one(const Payload& payload, bool retained);
+  bool drops_bare_secret();
   void translate_entities(const Payload& payload, bool old);
   void add_event(const EntityEvent& event);
   void learn_classes(const Payload& payload);
@@ -123,6 +126,7 @@ class Translator {
   Sparkplug sparkplug_;
   DeviceClasses classes_;
   DeviceModels models_;
+  LeftOutSecrets left_out_;
   std::string misfit_topic_;  // of the first message that did not fit its encoding
   std::unique_ptr<Entities> entities_ = std::make_unique<Entities>();
   // Of the delivery at hand. Kept between deliveries, so that strings keep their memory.

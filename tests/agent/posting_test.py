@@ -213,6 +213,20 @@ class Posting(unittest.TestCase):
             [self.agent],
         )
 
+    def test_a_malformed_body_ends_before_a_pin_or_a_token(self) -> None:
+        from tests.e2e.verify import read_topic
+
+        def letters() -> list[str]:
+            records = read_topic(self.stack.brokers, 'edgelog.dead-letters')
+            return [json.loads(value)['payload'] for _, _, key, value, _ in records if key == f'{AGENT}/keypad'.encode()]
+
+        self.start()
+        harmless = '{"DoorToken":"d","method":"pin","pin":4,"spin":1200,"'
+        for secret in 'PIN":7744,', 'token":"abc",':
+            self.assertEqual(self.post('/events/forms/keypad', harmless + secret, {'Content-Type': 'application/json'})[0], 400)
+        wait_until(lambda: len(letters()) == 2, 'dead letters arrive', SECONDS, [self.agent])
+        self.assertEqual(letters(), [harmless] * 2)
+
     def test_the_size_limit_applies_to_each_element_of_a_batch(self) -> None:
         self.start('mapping = "telegraf"')
         small, large = ({'name': 'meter', 'fields': {'a': 'x' * size}} for size in (700, MIB))
@@ -223,6 +237,16 @@ class Posting(unittest.TestCase):
         ):
             status, answer = self.post('/telegraf', json.dumps(body))
             self.assertEqual((status, answer['stored']), expected)
+
+    def test_a_batch_that_telegraf_sends_again_is_stored_once(self) -> None:
+        def stored(*readings: tuple[int, int]) -> int:
+            metrics = [{'name': 'knx', 'fields': {'value': value}, 'timestamp': 1_709_280_000 + at} for at, value in readings]
+            return self.post('/telegraf', json.dumps({'metrics': metrics}))[1]['stored']
+
+        self.start('mapping = "telegraf"')
+        self.assertEqual(stored((0, 1), (1, 1)), 2)
+        self.assertEqual(stored((0, 1), (1, 1), (2, 1)), 1)
+        self.assertEqual(stored((3, 1), (3, 0), (3, 1)), 3)  # A switch may return within a second.
 
     def test_a_refusal_says_why(self) -> None:
         self.start()

@@ -253,6 +253,31 @@ class Secrets(Trying):
         self.assertEqual([one['value'] for one in events if '774411' in str(one)], [{'code': '774411'}])
         self.assertNotIn('shut', str(events))
 
+    def test_pin_and_token_go_only_as_whole_names_and_the_site_says_what_went(self):
+        harmless = {'DoorToken': 'd1', 'code': 4711, 'key': 'K4711', 'spin': 1200, 'gpio': {'pin': 'GPIO17'}}
+        secrets = dict.fromkeys(('PIN', 'token', 'Door Code', 'access_code', 'private_key'), 7744)
+        for sent, said in (harmless, []), (harmless | secrets, ['Door Code, PIN, access_code, private_key, token']):
+            [event] = self.events('json', [('events/doors/a', json.dumps(sent))])
+            self.assertEqual(event['value'], harmless)
+            self.assertEqual(re.findall('left out as secrets: (.*);', self.told), said)
+
+    def test_a_rule_gets_a_pin_that_it_stores_but_only_a_gpios_if_it_merely_selects(self):
+        rule = '[[topic]]\npattern = "d/{device}"\n[[topic.event]]\nstream = "doors"\n'
+        messages = [('d/a', json.dumps({'pin': pin, 'on': True})) for pin in (4, '7744')]
+        selected = self.events(self.own(rule + 'has = ["pin"]\n'), messages)
+        self.assertEqual([one['value'] for one in selected], [{'pin': 4, 'on': True}, {'on': True}])
+        stored = self.events(self.own(rule + 'value.code = { field = "pin" }\n'), messages)
+        self.assertEqual([one['value'] for one in stored], [{'code': 4}, {'code': '7744'}])
+
+    def test_sparkplug_leaves_out_and_counts_texts_without_a_name(self):
+        text, number = protobuf(2, b'\x10\x01', protobuf(15, '774411')), protobuf(2, b'\x10\x02\x50\x07')
+        pins = text_metric('Keypad/PIN', '774411') + text_metric('Relay/pin', 'D4')
+        events = self.events('sparkplug', [('spBv1.0/g/NDATA/n', text + number + text + pins)])
+        self.assertEqual([one['key'].removeprefix('SITE/g/n') for one in events], ['', '/alias/2', '/metric/Relay/pin'])
+        self.assertNotIn('774411', str(events))
+        self.assertIn('they may be passwords: 2\n', self.told)
+        self.assertIn('left out as secrets: PIN;', self.told)
+
     def test_an_extension_gets_the_secret_that_it_names_and_no_other(self):
         line = '[values.device]\ncode = { field = "action_code", kind = "string" }\n'
         sent = '{"action":"disarm","action_code":"1234","last_action_code":"774411","pin_code":"774411"}'
