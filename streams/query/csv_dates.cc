@@ -4,7 +4,7 @@
 
 #include <cstdlib>
 
-#include "common/csv/written_time.h"
+#include "common/csv/time_reader.h"
 #include "common/text/iso8601.h"
 #include "streams/query/cells.h"
 
@@ -24,9 +24,14 @@ std::string clock_text(const csv::WrittenClock& clock) {
 
 }  // namespace
 
+// 45352 and 2024-03 may also be a number and a name.
+std::optional<csv::WrittenTime> DateColumn::read(std::string_view cell) const {
+  return use_.needs_dates ? csv::read_written_time(csv::plain_time(cell)) : csv::read_written_time(cell);
+}
+
 void DateColumn::survey(std::string_view cell) {
   if (cell.empty()) return;
-  const auto written = csv::read_written_time(cell);
+  const auto written = read(cell);
   const std::optional<csv::WrittenDate> day = written ? written->date : std::nullopt;
   const bool as_written = written && (!day || text::exists(day->date));
   const bool swapped = day && day->either_order && text::exists(day->month_first());
@@ -42,7 +47,8 @@ void DateColumn::survey(std::string_view cell) {
 }
 
 // 01.03.12 may be a room or a version, so a column that the SELECT does not compare is converted only beyond doubt.
-Result<std::string> DateColumn::decide(DateUse use, std::string_view order, std::string_view column) {
+Result<std::string> DateColumn::decide(std::string_view order, std::string_view column) {
+  const DateUse& use = use_;
   if (!has_dates() || !has_other_form_) return std::string();
   if (!order.empty()) {
     day_first_ = order == "day-first";
@@ -71,7 +77,7 @@ Result<std::string> DateColumn::decide(DateUse use, std::string_view order, std:
 }
 
 Status DateColumn::convert(std::string_view cell, std::string_view column, std::string& row) const {
-  const auto written = csv::read_written_time(cell);
+  const auto written = read(cell);
   std::optional<text::Date> date;
   if (written && written->date) date = written->date->date;
   if (date && written->date->either_order) {

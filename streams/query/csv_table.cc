@@ -8,6 +8,7 @@
 #include "common/csv/advice.h"
 #include "common/csv/number.h"
 #include "common/csv/table_file.h"
+#include "common/csv/unit.h"
 #include "common/text/strings.h"
 #include "streams/query/cells.h"
 #include "streams/query/decoder.h"
@@ -39,7 +40,7 @@ class CsvColumn {
   void survey(std::string_view cell) {
     const csv::Reading reading = numbers_.read(cell, number_);
     if (reading == csv::Reading::blank) return;
-    if (reading == csv::Reading::other) return void(++texts_);
+    if (reading == csv::Reading::other) return survey_text(cell);
     // Room 007 and the telephone number +4930123456 are names.
     const bool whole = std::ranges::none_of(cell, [](char c) { return c == '.' || c == ','; });
     const bool code =
@@ -56,8 +57,10 @@ class CsvColumn {
   // A few texts among numbers are typing errors, which convert() reports: as text, 21,5 would count as 21, and 9
   // would be more than 10.
   Type type() const {
-    if (fractions_ > 0 && fractions_ + integers_ > texts_) return Type::number;
-    return !has_codes_ && integers_ > texts_ ? Type::integer : Type::text;
+    if (texts_ == 0 && csv::is_surely_unit(unit_) && !has_two_units_) return Type::number;
+    const std::size_t texts = texts_ + with_unit_;
+    if (fractions_ > 0 && fractions_ + integers_ > texts) return Type::number;
+    return !has_codes_ && integers_ > texts ? Type::integer : Type::text;
   }
 
   Status convert(std::string_view cell, const Field& field, std::string& row) {
@@ -66,7 +69,8 @@ class CsvColumn {
       add_cell(row, cell);
       return Ok{};
     }
-    const csv::Reading reading = numbers_.read(cell, number_);
+    const bool drops_unit = with_unit_ > 0 && !has_two_units_ && csv::is_surely_unit(unit_);
+    const csv::Reading reading = numbers_.read(drops_unit ? csv::split_unit(cell).first : cell, number_);
     if (reading == csv::Reading::blank) row += Cell::is_null;
     if (reading == csv::Reading::blank || (reading == csv::Reading::good && add_number(row, number_))) return Ok{};
     if (reading == csv::Reading::undecided)
@@ -80,10 +84,20 @@ class CsvColumn {
   }
 
  private:
+  // "1.250,5 kWh" is a number if no cell has another unit.
+  void survey_text(std::string_view cell) {
+    const auto [digits, unit] = csv::split_unit(cell);
+    const csv::Reading reading = unit.empty() ? csv::Reading::other : numbers_.read(digits, number_);
+    if (reading == csv::Reading::other || reading == csv::Reading::blank) return void(++texts_);
+    has_two_units_ |= with_unit_++ > 0 && unit != unit_;
+    unit_ = unit;
+  }
+
   csv::NumberColumn numbers_;
+  std::string_view unit_;  // static text
   std::string number_;
-  std::size_t texts_ = 0, fractions_ = 0, integers_ = 0;
-  bool has_codes_ = false;
+  std::size_t texts_ = 0, fractions_ = 0, integers_ = 0, with_unit_ = 0;
+  bool has_codes_ = false, has_two_units_ = false;
 };
 
 template <class Take>
@@ -108,6 +122,15 @@ std::vector<Field> csv_fields(const TableSpec& spec, const std::vector<std::stri
   return fields;
 }
 
+// For a column that the table does not declare. Returns what the query's author should know.
+Result<std::string> settle_field(Field& field, DateColumn& dates, std::string_view order) {
+  if (dates.has_needed_dates()) field.type = Type::text;
+  if (field.type == Type::integer) field.guess = Field::Guess::whole_numbers;
+  if (field.type != Type::text) return std::string();
+  if (dates.has_dates()) field.guess = Field::Guess::dates;
+  return dates.decide(order, field.name);
+}
+
 }  // namespace
 
 Status read_csv(const TableSpec& spec, const std::function<DateUse(std::string_view column)>& use_of,
@@ -129,7 +152,8 @@ Status read_csv(const TableSpec& spec, const std::function<DateUse(std::string_v
 
   const csv::Decimal declared = spec.decimal == "," ? csv::Decimal::comma : csv::Decimal::point;
   std::vector columns(first.columns().size(), CsvColumn(spec.decimal.empty() ? csv::Decimal::unknown : declared));
-  std::vector<DateColumn> dates(columns.size());
+  std::vector<DateColumn> dates;
+  for (const Field& field : csv_fields(spec, first.columns(), columns)) dates.emplace_back(use_of(field.name));
   TRY(each_csv_row(first, [&](const auto& cells) -> Status {
     for (std::size_t i = 0; i < cells.size(); ++i) {
       columns[i].survey(cells[i]);
@@ -141,12 +165,8 @@ Status read_csv(const TableSpec& spec, const std::function<DateUse(std::string_v
   for (std::size_t i = 0; i < fields.size(); ++i) {
     const bool is_declared = std::ranges::count(spec.fields, fields[i].name, &Field::name) > 0;
     if (is_declared) continue;
-    if (fields[i].type == Type::text) {
-      const auto remark = TAKE(dates[i].decide(use_of(fields[i].name), spec.dates, fields[i].name));
-      if (!remark.empty()) doubt = spec.place + ": " + remark;
-    }
-    if (fields[i].type == Type::integer) fields[i].guess = Field::Guess::whole_numbers;
-    if (fields[i].type == Type::text && dates[i].has_dates()) fields[i].guess = Field::Guess::dates;
+    const auto remark = TAKE(settle_field(fields[i], dates[i], spec.dates));
+    if (!remark.empty()) doubt = spec.place + ": " + remark;
   }
   TRY(begin(fields));
   std::string row;

@@ -33,6 +33,24 @@ bool shows_column(const std::vector<Token>& tokens, const std::string& name, con
   return false;
 }
 
+// With a modifier such as 'unixepoch', the SELECT itself says how to read a number.
+bool takes_for_date(const Expression& parent, const std::string& column) {
+  const auto is_column = [&](const Expression& operand) { return operand.is(Expression::Form::column, column); };
+  const auto reads_number = [](const Expression& modifier) {
+    const std::string word = text::lower_case(literal_text(modifier));
+    return word == "unixepoch" || word == "julianday" || word == "auto";
+  };
+  const auto is_date = [](const Expression& operand) {
+    return calls(operand, {"date", "datetime"}) || operand.is(Expression::Form::column, "event_time");
+  };
+  const std::vector<Expression>& operands = parent.operands;
+  if (is_operation(parent, {"<", "<=", ">", ">=", "between", "="}))
+    return std::ranges::any_of(operands, is_column) && std::ranges::any_of(operands, is_date);
+  const std::size_t time_at = parent.name == "strftime" ? 1 : 0;
+  return is_date_function(parent) && time_at < operands.size() && is_column(operands[time_at]) &&
+         std::ranges::none_of(operands, reads_number);
+}
+
 }  // namespace
 
 DateUse use_of_dates(const Query& query, std::string_view column) {
@@ -53,8 +71,10 @@ DateUse use_of_dates(const Query& query, std::string_view column) {
                                [&](const char* format) { return part.find(format) != std::string_view::npos; });
   };
   bool is_imitated = false, has_dates = false, is_split = false, is_ordered = false, is_equated = false;
+  bool needs_dates = false;
   std::set<std::size_t> hidden;
   for_each_expression(*tree, [&](const Expression& each) {
+    needs_dates |= takes_for_date(each, name);
     has_dates |= each.name == "date" || each.name == "datetime" || calls(each, Trait::gives_datetime) ||
                  calls(each, {"strftime"});
     if (std::ranges::none_of(each.operands, is_column)) return;
@@ -76,6 +96,7 @@ DateUse use_of_dates(const Query& query, std::string_view column) {
           .splits = is_split,
           .imitates = query.strict ? is_imitated : is_equated && formats_dates,
           .shows = shows_column(tokens, name, hidden),
+          .needs_dates = needs_dates,
           .strict = query.strict,
           .is_question = query.is_question()};
 }

@@ -5,6 +5,7 @@
 #include <map>
 
 #include "common/csv/lines.h"
+#include "common/csv/time_reader.h"
 #include "common/text/history.h"
 #include "common/text/uncertain_time.h"
 #include "common/text/utf8.h"
@@ -56,7 +57,7 @@ LineRecord JsonLines::parse(std::string_view line, std::int64_t number) {
       from_kcat || (members.contains("offset") && members.contains("bytes") && members.contains("headers"));
   record.topic = members["topic"].value_or("");
   record.key = members["key"].value_or("");
-  record.timestamp = integer("time_ms", integer("ts", -1));
+  record.timestamp = integer("time_ms", csv::instant_in(members["time_ms"].value_or("")).value_or(integer("ts", -1)));
   // In a topic, the timestamp of a window's result is the window's start.
   if (!record.wrapped) record.timestamp = integer("window_start_ms", record.timestamp);
   record.offset = number;

@@ -67,6 +67,26 @@ def test_the_history_of_home_assistant_keeps_equal_rows_and_unavailable_ones():
     assert events(file, '--where', 'entity_id=binary*', '--field', 'state=open') == [('binary_sensor.door', at, {'open': True})]
 
 
+def test_of_several_times_it_takes_those_that_tell_rows_apart():
+    rows = ''.join(f'03/13/2024,03/14/2024 07:40:29,{hour}:00,{hour + 1}:00,0.5\n' for hour in (9, 10, 11))
+    file = 'USAGE_DATE,REVISION_DATE,USAGE_START_TIME,USAGE_END_TIME,KWH\n' + rows
+    flags = *AMSTERDAM, '--name', 'main', '--field', 'KWH=used_wh*1000'
+    assert [at for _, at, _ in events(file, *flags)] == [ms(f'2024-03-13T{hour:02}:00Z') for hour in (8, 9, 10)]
+    advice = run(file, *flags, '--time', 'REVISION_DATE', code=2).stderr
+    assert "--time 'USAGE_START_TIME'" in advice and '--where' not in advice
+
+    daily = 'day,uploaded_at,n\n2024-03-01,2024-03-02 07:00,1\n2024-03-02,2024-03-03 07:00,1\n'
+    assert "--time 'day' or --time 'uploaded_at'" in run(daily, *AMSTERDAM, code=2).stderr
+    meters = 'date,meter,installed,n\n' + ''.join(f'2024-03-01,m{n},2020-01-0{n},1\n' for n in (1, 2, 3))
+    assert {at for _, at, _ in events(meters, *AMSTERDAM)} == {ms('2024-02-29T23:00Z')}
+
+
+def test_a_pin_is_dropped_unless_it_is_a_gpios_and_a_unit_has_any_case():
+    for pin, kept in ('774411', {}), ('17', {'pin': '17'}):
+        [(_, _, value)] = events(f'time,device,pin,door_code,total\n{EIGHT},a,{pin},774411,1250.50 kwh\n')
+        assert value == {**kept, 'total': 1250.5, 'total_unit': 'kWh'}
+
+
 def test_each_column_of_a_wide_table_is_a_meter():
     file = 'Time;Flat 1;Flat 2\n29.02.2024 24:00;1.001;2.000,1\n01.03.2024 09:00;;n/a\n'
     midnight = ms('2024-02-29T23:00Z')
@@ -134,6 +154,7 @@ def test_the_order_of_the_rows_tells_the_two_hours_of_autumn_apart(clocks, minut
     (f'time;n\n{EIGHT};1,234\n', [], 2, '--decimal'),
     ('card,n\n1234567890,1\n', [], 2, '--time'),
     ('', [], 2, 'empty'),
+    (PLAIN, [*AMSTERDAM, '--yes', '--name', '--dry-run'], 2, '--name: expected a value, got the flag --dry-run'),
 ], ids=itertools.count())  # fmt: skip
 def test_a_doubt_stops_it_and_names_the_cause(content, flags, code, words):
     assert words in run(content, *flags, code=code).stderr

@@ -45,6 +45,27 @@ class Try(unittest.TestCase):
         (self.dir / 'q.toml').write_text(f"to = 'out'\nsql = '''\n{sql}\n'''\nfrom.t = {{ {fields} }}\n{more}")
         return self.run_file('q.toml', lines, code=code)
 
+    def test_a_table_and_a_sample_have_the_times_and_numbers_of_an_import(self):
+        def result(cells, select, code=0):
+            (self.dir / 'x.csv').write_text(
+                'key;x\n' + ''.join(f'{key};{cell}\n' for key, cell in zip('abc', cells, strict=False))
+            )
+            sql = f'SELECT t.key AS key, {select} AS v FROM t JOIN m ON m.key = t.key'
+            line = b'{"key":"a","time_ms":"2024-03-01T09:00+01:00","n":1}\n'
+            return [row['v'] for row in self.query(sql, line, 'tables.m = { file = "x.csv" }', code=code)]
+
+        for cell in '45352', '45352,25', '20240301', '1709280000', 'Friday, 1 March 2024', '2024-03':
+            self.assertEqual(result([cell], 'date(m.x)'), ['2024-03-01'], cell)
+        self.assertEqual(result(['45353'], "m.x > date('2024-03-01')"), [1])
+        self.assertEqual(result(['45352'], 'm.x + 1'), [45353])
+        self.assertEqual(result(['1709280000'], "date(m.x, 'unixepoch')"), ['2024-03-01'])
+        result(['45352', '45353', '7'], 'date(m.x)', code=2)
+        self.assertIn('expected a date like the others, got 7', self.stderr)
+        self.assertEqual(result(['1.250,5 kWh', '7 kwh'], 'm.x'), [1250.5])
+        for cells in ['12 A', '14 A'], ['1 kW', '500 W'], ['1 kW', 'none']:
+            self.assertEqual(result(cells, 'm.x'), cells[:1])
+        self.assertEqual(result(['1'], 't.time_ms'), [1_709_280_000_000])
+
     def test_examples_equal_an_independent_computation(self):
         shutil.copytree(ROOT / 'examples/queries', self.dir, dirs_exist_ok=True)
         rooms, events = (

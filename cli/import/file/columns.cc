@@ -84,7 +84,8 @@ void Columns::give_field(Column& column, bool is_named_value) {
     if ((!has_role || one.column.find('*') == one.column.npos) && is_among({one.column}, column.name) && !given)
       given = &one;
   const bool is_text = is_among(options_.text, column.name);
-  column.is_secret = !given && !has_role && looks_secret(column.name, options_.rules);
+  column.is_secret = !given && !has_role && looks_secret(column.name, options_.rules) &&
+                     std::ranges::count(roles_.gpio_pins, column.name) == 0;
   if (is_among(options_.drop, column.name) || column.is_secret || (has_role && !given)) return;
 
   FieldRule rule = given ? *given : FieldRule{column.name, field_for(column.name)};

@@ -4,6 +4,7 @@
 
 #include <cmath>
 
+#include "common/csv/unit.h"
 #include "common/json/writer.h"
 #include "common/text/readings.h"
 
@@ -96,11 +97,11 @@ std::optional<double> Field::factor_for(std::string_view unit) const {
   return unit[0] == 'k' ? 1e3 : 1e6;
 }
 
-// 72 °F is no temperature_c, and "12 A" may be a room.
+// 72 °F is no temperature_c.
 bool Field::takes_unit(std::string_view unit) const {
   if (unit.empty() || rule_.factor != 1 || rule_.is_mean_power) return false;
   if (rule_.from_fahrenheit) return unit == "°F";
-  if (type_ == FieldType::any) return unit.size() > 1 || unit == "%";
+  if (type_ == FieldType::any) return csv::is_surely_unit(unit);
   return rule_.field == "value" || rule_.field.ends_with(fmt::format("_{}", plain_name(unit)));
 }
 
@@ -116,7 +117,7 @@ bool Field::convert(double factor) {
 csv::Reading Field::append_number(const Cell& cell, EventMembers& members) {
   if (cell.type == Cell::Type::number) number_ = cell.text;
   csv::Reading reading = cell.type == Cell::Type::number ? csv::Reading::good : numbers_.read(cell.text, number_);
-  const auto [digits, unit] = split_unit(reading == csv::Reading::other ? cell.text : std::string_view());
+  const auto [digits, unit] = csv::split_unit(reading == csv::Reading::other ? cell.text : std::string_view());
   const std::optional<double> own_factor = factor_for(unit);
   if (own_factor || takes_unit(unit)) reading = numbers_.read(digits, number_);
   if (reading == csv::Reading::undecided || reading == csv::Reading::opposed) return reading;

@@ -24,6 +24,16 @@ std::optional<std::int64_t> first_repeated_time(std::vector<meter::Reading>& row
   return found == rows.end() ? std::nullopt : std::optional(found->time_ms);
 }
 
+// Empty unless the cells may be the rows' true times.
+std::string advice_on_time(const std::string& column, const std::string& one, const std::string& other) {
+  const TimeKind kind = time_kind_of(one);
+  if (kind == TimeKind::none || kind == TimeKind::number || is_duration_name(column) || is_bookkeeping_name(column))
+    return {};
+  return fmt::format(
+      R"(The column "{0}" has the times "{1:.60}" and "{2:.60}" there. To take those, add --time '{0}'{3})", column,
+      one, other, kind == TimeKind::clock ? " behind a --time for the column of the date" : "");
+}
+
 // A column of words tells two series apart more likely than one of numbers.
 std::string advice_on_repeat(const MeterRow& one, const MeterRow& other, const Columns& columns) {
   std::string advice =
@@ -34,6 +44,7 @@ std::string advice_on_repeat(const MeterRow& one, const MeterRow& other, const C
     if (column->quantity || column->has_named_value || column->is_secret || column->time_part != SIZE_MAX ||
         own == one.cells.end() || its == other.cells.end() || own->second == its->second)
       continue;
+    if (std::string on_time = advice_on_time(column->name, own->second, its->second); !on_time.empty()) return on_time;
     advice = fmt::format(
         R"(They differ in the column "{0}": "{1:.60}" and "{2:.60}". Keep one kind with --where '{0}={1:.60}', or make )"
         "each a device with --device '{0}', or a field with --field-from '{0}'",

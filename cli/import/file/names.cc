@@ -69,16 +69,15 @@ bool is_duration_name(std::string_view column) {
   return has_word_of(" duration dauer duur durée runtime uptime elapsed total hours ", column);
 }
 
-bool is_utc_name(std::string_view column) {
-  return has_word_of(" utc ", column) && column.find_first_of("123456789") == column.npos;
+bool is_bookkeeping_name(std::string_view column) {
+  constexpr std::string_view words =
+      " revision revised created creation updated modified uploaded upload imported import exported export inserted "
+      "received loaded processed generated published synced ";
+  return has_word_of(words, column) || plain_name(column).starts_with("last_");
 }
 
-std::pair<std::string_view, std::string_view> split_unit(std::string_view cell) {
-  constexpr std::string_view units =
-      " °C °F % %H %RH ppm ppb hPa Pa bar mbar lx lux W kW MW Wh kWh MWh V A Hz m³ m3 dB dBm ";
-  const std::size_t end = std::min(cell.find_first_not_of("0123456789+-., "), cell.size());
-  if (end == 0 || end == cell.size() || rank_in(units, cell.substr(end)) == 0) return {cell, {}};
-  return {text::trim(cell.substr(0, end)), cell.substr(end)};
+bool is_utc_name(std::string_view column) {
+  return has_word_of(" utc ", column) && column.find_first_of("123456789") == column.npos;
 }
 
 std::size_t device_rank(std::string_view column) { return rank_in(device_names, plain_name(column)); }

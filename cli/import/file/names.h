@@ -2,7 +2,6 @@
 // What the name of a column says about it. Letter case, spaces and punctuation do not matter.
 #include <string>
 #include <string_view>
-#include <utility>
 
 namespace edgelog::ops::importing {
 
@@ -15,6 +14,8 @@ std::string plain_name(std::string_view column);
 bool is_one_of(std::string_view names, std::string_view column);
 bool is_time_name(std::string_view column);
 bool is_duration_name(std::string_view column);
+// It says when a row was written or changed, which need not be when its reading was taken.
+bool is_bookkeeping_name(std::string_view column);
 // "Time (UTC)", but not "Time (UTC+1)", which may or may not follow summer time.
 bool is_utc_name(std::string_view column);
 // The higher, the more surely the column names devices. 0: nothing suggests it.
@@ -25,9 +26,6 @@ bool is_quantity_name(std::string_view column);
 bool is_climate_name(std::string_view column);
 bool is_remark_name(std::string_view column);
 bool is_secret_name(std::string_view column);
-
-// "21.5 °C" as its number and its unit. Any other cell stays whole, with an empty unit.
-std::pair<std::string_view, std::string_view> split_unit(std::string_view cell);
 
 enum class FieldType : unsigned char { any, text, number, boolean };
 // By docs/reference/event-model.md. Beyond that model, the names of identifiers are text.

@@ -27,7 +27,7 @@ Result<Profiles> profile_columns(Rows& rows, const std::string& path) {
       if (at >= all.size() || all[at].name != cell.name)
         at = static_cast<std::size_t>(std::ranges::find(all, cell.name, &Profile::name) - all.begin());
       if (at == all.size()) all.push_back({std::string(cell.name)});
-      all[at++].add(cell.text);
+      all[at++].add(row, cell.text);
     }
   }
   if (!all.empty()) return all;
@@ -82,6 +82,27 @@ void guess_devices(const Profiles& all, bool has_header, Roles& roles) {
   roles.wide = has_header && meters > 1;
 }
 
+Status find_time(const Profiles& all, const FileOptions& options, Roles& roles) {
+  roles.time = guess_time(all);
+  if (roles.time.empty())
+    return Error{Code::invalid,
+                 fmt::format("{}: found no column with times such as 2026-03-01 08:30; name it with --time; {}",
+                             options.path, columns_text(all))};
+  if (options.rules == FileRules::of_0_7) return Ok{};
+  Roles guessed = roles;
+  if (guessed.device.empty()) guess_devices(all, false, guessed);
+  const Status chosen = choose_among_times(all, guessed.device, roles.time);
+  return chosen ? chosen : Error{Code::invalid, options.path + ": " + chosen.error().what};
+}
+
+void note_other_columns(const Profiles& all, Roles& roles) {
+  for (const Profile& one : all) {
+    if (one.kind() != TimeKind::none && one.kind() != TimeKind::number && !is_duration_name(one.name))
+      roles.other_times.push_back(one.name);
+    if (one.filled > 0 && one.has_gpio_pins) roles.gpio_pins.push_back(one.name);
+  }
+}
+
 std::string stem_of(std::string_view path) {
   path.remove_prefix(path.rfind('/') + 1);
   if (path.ends_with(".gz") || path.ends_with(".zst")) path = path.substr(0, path.rfind('.'));
@@ -111,16 +132,10 @@ Result<Roles> find_roles(Rows& rows, const FileOptions& options) {
     return means_column("state", one.name) || means_column("value", one.name);
   };
   roles.has_one_reading = std::ranges::count_if(all, is_reading) < 2;
-  if (roles.time.empty()) roles.time = guess_time(all);
-  if (roles.time.empty())
-    return Error{Code::invalid,
-                 fmt::format("{}: found no column with times such as 2026-03-01 08:30; name it with --time; {}",
-                             options.path, columns_text(all))};
+  if (roles.time.empty()) TRY(find_time(all, options, roles));
   roles.time_forms = forms_of_time(all, roles.time);
   roles.is_utc = std::ranges::any_of(roles.time, is_utc_name);
-  for (const Profile& one : all)
-    if (one.kind() != TimeKind::none && one.kind() != TimeKind::number && !is_duration_name(one.name))
-      roles.other_times.push_back(one.name);
+  note_other_columns(all, roles);
   if (!roles.device.empty() || !roles.name.empty() || roles.wide) return roles;
   std::erase_if(all, [&](const Profile& one) {
     return std::ranges::any_of(options.drop, [&](const auto& given) { return means_column(given, one.name); });

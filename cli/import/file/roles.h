@@ -1,7 +1,7 @@
 #pragma once
 // Which columns have the time and the device: what the flags say, or else what the first rows suggest.
 #include "cli/import/file/rows.h"
-#include "cli/import/file/spelling.h"
+#include "cli/import/file/times.h"
 
 namespace edgelog::ops::importing {
 
@@ -16,6 +16,7 @@ struct Roles {
   bool is_utc = false;                        // The header says so.
   std::vector<std::string> other_times = {};  // such as the end of a period, which is no meter of a wide table
   bool is_named_by_file = false;
+  std::vector<std::string> gpio_pins = {};  // columns named pin whose first cells are too short for a PIN
 };
 
 // Reads some of the rows. An error names the flag that helps.

@@ -1,9 +1,16 @@
 #include "cli/import/file/time_columns.h"
 
+#include <fmt/format.h>
+#include <fmt/ranges.h>
+
 #include <algorithm>
+#include <set>
 
 #include "cli/import/file/names.h"
+#include "common/base/hash.h"
+#include "common/csv/unit.h"
 #include "common/text/readings.h"
+#include "common/text/secrets.h"
 
 namespace edgelog::ops::importing {
 namespace {
@@ -45,13 +52,43 @@ TimeForm form_of_later(const Profile& one) {
   return one.digits_max <= 4 ? TimeForm::short_clock : TimeForm::clock_digits;
 }
 
+// The columns of a time that begins with this one.
+std::vector<std::string> time_from(const Profiles& all, const Profile& first) {
+  std::vector<std::string> columns{first.name};
+  if (first.kind() == TimeKind::date || first.example.size() == 8 || first.has(TimeForm::midnight) ||
+      (is_one_of(" date ", first.name) && first.example.find("T00:00:00") != first.example.npos))
+    add_time_of_day(all, columns);
+  return columns;
+}
+
+// How many of the sampled rows differ in these columns, or in those of their device.
+std::size_t rows_told_apart(const Profiles& all, std::vector<std::string> columns,
+                            const std::vector<std::string>& device) {
+  columns.insert(columns.end(), device.begin(), device.end());
+  std::vector<std::uint64_t> rows;
+  for (const std::string& column : columns) {
+    const std::vector<std::uint32_t>& cells = std::ranges::find(all, column, &Profile::name)->cells;
+    rows.resize(std::max(rows.size(), cells.size()));
+    for (std::size_t i = 0; i < cells.size(); ++i) rows[i] = rows[i] * 1'000'000'007 + cells[i];
+  }
+  return std::set(rows.begin(), rows.end()).size();
+}
+
+bool may_date_rows(const Profile& one) {
+  const bool is_time = one.kind() > TimeKind::number || (one.kind() == TimeKind::number && is_time_name(one.name));
+  return is_time && !is_duration_name(one.name) && !is_bookkeeping_name(one.name);
+}
+
 }  // namespace
 
-void Profile::add(std::string_view cell) {
+void Profile::add(std::size_t row, std::string_view cell) {
   if (cell.empty() || text::stands_for_no_reading("", cell)) return;
+  cells.resize(row + 1);
+  cells[row] = static_cast<std::uint32_t>(fnv1a(cell));
+  has_gpio_pins = has_gpio_pins && text::is_gpio_pin(name, cell);
   if (filled++ == 0) example = cell.substr(0, 40);
   std::string number;
-  numbers += csv::NumberColumn().read(split_unit(cell).first, number) != csv::Reading::other;
+  numbers += csv::NumberColumn().read(csv::split_unit(cell).first, number) != csv::Reading::other;
   ++times.at(static_cast<std::size_t>(time_kind_of(cell)));
   for (std::size_t i = 0; i < forms.size(); ++i) forms.at(i) += has_form(cell, static_cast<TimeForm>(i));
   if (has_form(cell, TimeForm::clock_digits)) digits_max = std::max(digits_max, cell.size());
@@ -83,10 +120,7 @@ std::vector<std::string> guess_time(const Profiles& all) {
   });
   std::vector<std::string> columns;
   if (const Profile& best = *std::ranges::max_element(all, {}, rank); std::get<0>(rank(best))) {
-    columns = {best.name};
-    if (best.kind() == TimeKind::date || best.example.size() == 8 || best.has(TimeForm::midnight) ||
-        (is_one_of(" date ", best.name) && best.example.find("T00:00:00") != best.example.npos))
-      add_time_of_day(all, columns);
+    columns = time_from(all, best);
   } else if (serial != all.end()) {
     columns = {serial->name};
     if (serial->has(TimeForm::clock_digits)) add_time_of_day(all, columns);  // It has whole days.
@@ -97,6 +131,30 @@ std::vector<std::string> guess_time(const Profiles& all) {
   }
   add_named(all, " am_pm ampm ", columns);
   return columns;
+}
+
+Status choose_among_times(const Profiles& all, const std::vector<std::string>& device, std::vector<std::string>& time) {
+  if (is_one_of(" time timestamp event_time ", time.front())) return Ok{};
+  const std::size_t by_guess = rows_told_apart(all, time, device);
+  std::vector<std::string> other;
+  std::size_t by_other = 0;
+  for (const Profile& one : all) {
+    // A column that most rows lack, such as the date of a repair, is not their time.
+    const bool is_sparse = 2 * one.filled <= std::ranges::find(all, time.front(), &Profile::name)->filled;
+    if (!may_date_rows(one) || is_sparse || std::ranges::count(time, one.name) > 0) continue;
+    std::vector<std::string> columns = time_from(all, one);
+    add_named(all, " am_pm ampm ", columns);
+    const std::size_t count = rows_told_apart(all, columns, device);
+    if (count > by_other) std::tie(other, by_other) = std::pair(std::move(columns), count);
+  }
+  if (by_other >= 2 * by_guess) {
+    time = std::move(other);
+    return Ok{};
+  }
+  if (by_other < by_guess || !is_bookkeeping_name(time.front())) return Ok{};
+  return Error{Code::invalid,
+               fmt::format(R"(both "{}" and "{}" could be the time of a row; choose with --time '{}' or --time '{}')",
+                           other.front(), time.front(), fmt::join(other, "' --time '"), fmt::join(time, "' --time '"))};
 }
 
 std::vector<TimeForm> forms_of_time(const Profiles& all, const std::vector<std::string>& columns) {

@@ -6,6 +6,8 @@
 
 #include "common/csv/moment.h"
 #include "common/csv/number.h"
+#include "common/csv/time_reader.h"
+#include "common/csv/unit.h"
 
 namespace edgelog::csv {
 namespace {
@@ -113,6 +115,19 @@ TEST(TimeColumn, OtherFormats) {
   Moment moment;
   ASSERT_EQ(column.read("1489020690.5", moment), Reading::good);
   EXPECT_EQ(moment.wall(), WallMillis{1'489'020'690'500});
+}
+
+TEST(Times, AnInstantNeedsItsOffsetAndOneReading) {
+  for (const char* cell : {"2024-03-01T09:00+01:00", "1709280000", "Fri 1 Mar 2024 09:00 CET", "20240301T080000Z"})
+    EXPECT_EQ(instant_in(cell), 1'709'280'000'000) << cell;
+  for (const char* cell : {"2024-03-01 09:00", "01/03/2024 09:00Z", "45352", "soon", ""})
+    EXPECT_EQ(instant_in(cell), std::nullopt) << cell;
+}
+
+TEST(Units, HaveAnyCaseUnlessThatIsAnotherUnit) {
+  for (const char* cell : {"1250.50 kWh", "1250.50 kwh", "1250.50KWH"})
+    EXPECT_EQ(split_unit(cell), std::pair(std::string_view("1250.50"), std::string_view("kWh")));
+  for (const char* cell : {"5 mW", "5 mwh", "12 a", "kWh"}) EXPECT_EQ(split_unit(cell).second, "") << cell;
 }
 
 }  // namespace

@@ -1,10 +1,10 @@
 #pragma once
-// Rewrites the times of other countries and products as csv::read_written_time() reads them.
+// Rewrites the times of other countries and products as read_written_time() reads them.
 #include <span>
 #include <string>
 #include <string_view>
 
-namespace edgelog::ops::importing {
+namespace edgelog::csv {
 
 // For what one cell shows: a weekday, the name of a zone, 13.3.2024 8.30, or a period, which counts from its start.
 std::string respelled_time(std::string_view cell);
@@ -29,4 +29,4 @@ bool has_form(std::string_view cell, TimeForm form);
 // The cells of a row's time as one text; each has its form. It is empty if one of them is.
 std::string joined_time(std::span<const std::string_view> cells, std::span<const TimeForm> forms);
 
-}  // namespace edgelog::ops::importing
+}  // namespace edgelog::csv

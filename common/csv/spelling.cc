@@ -1,4 +1,4 @@
-#include "cli/import/file/spelling.h"
+#include "common/csv/spelling.h"
 
 #include <fmt/format.h>
 
@@ -10,7 +10,7 @@
 #include "common/text/strings.h"
 #include "common/text/utf8.h"
 
-namespace edgelog::ops::importing {
+namespace edgelog::csv {
 namespace {
 
 using Replacement = std::pair<std::string_view, std::string_view>;
@@ -66,7 +66,7 @@ void drop_end_of_period(std::string& time) {
 bool is_period(std::string_view cell) {
   const std::size_t colon = cell.find(':'), dash = cell.find('-', colon);
   if (colon == cell.npos || dash != colon + 3 || cell.find('T') != cell.npos) return false;
-  const auto start = csv::read_written_time(cell.substr(0, dash)), end = csv::read_written_time(cell.substr(dash + 1));
+  const auto start = read_written_time(cell.substr(0, dash)), end = read_written_time(cell.substr(dash + 1));
   if (!start || !start->clock || !end || !end->clock) return false;
   const std::int64_t minutes =
       (end->clock->hour + 24 - start->clock->hour) * 60 + end->clock->minute - start->clock->minute;
@@ -140,7 +140,7 @@ bool has_form(std::string_view cell, TimeForm form) {
       return has_shape(cell, "0000000000") && cell.starts_with("20") &&
              text::parse_iso8601(fmt::format("{} {}:00", respelled_time(cell.substr(0, 8)), cell.substr(8)));
     case TimeForm::midnight: {
-      const auto written = csv::read_written_time(cell);
+      const auto written = read_written_time(cell);
       if (!written || !written->date) return false;
       return !written->clock || (written->clock->hour + written->clock->minute == 0 && !written->clock->offset_minutes);
     }
@@ -167,4 +167,4 @@ std::string joined_time(std::span<const std::string_view> cells, std::span<const
   return time;
 }
 
-}  // namespace edgelog::ops::importing
+}  // namespace edgelog::csv
