@@ -28,7 +28,7 @@ class StoredAlerts {
   Journal& faults() { return faults_; }
   Journal& alarms() { return alarm_journal_; }
   DigestSources digest_sources(const std::vector<Finding>& mishaps, const Presences& sites) {
-    return {alarm_journal_.repeats(), alarms_->sensing().table(), faults_.notices(), mishaps, {sites, mutes_}};
+    return {alarm_journal_.repeats(), alarms_->sensing().table(), faults_, mishaps, {sites, mutes_}};
   }
   std::int64_t unusable_devices() const { return alarms_->sensing().unusable_devices(); }
   // As of the last update_faults().

@@ -44,6 +44,25 @@ void add_low_battery(Digest& digest, const DigestSite& site, const WholeDevice& 
       fmt::format("{}: {}", digest_name(site, device.name), percent < 0 ? "low" : fmt::format("{} %", percent)));
 }
 
+// By the site's last event, so that the days of an outage do not count while it lasts.
+bool is_long_quiet(const Site& site, const Device& key) {
+  return key.last_ms >= 0 && !key.only_online && site.last_ms - key.last_ms >= Rhythm::limit_ms_max;
+}
+
+void add_if_unheard(Digest& digest, const DigestSite& named, const Site& site, const WholeDevice& device) {
+  const Device& newest = device.newest();
+  if (!is_long_quiet(site, newest) || device.interval_ms == Site::exempt || device.limit_ms() >= 0) return;
+  digest.unheard.push_back({named.name,
+                            fmt::format("{}: last event {} ago", digest_name(named, device.name),
+                                        duration_text(site.last_ms - newest.last_ms)),
+                            newest.last_ms});
+}
+
+bool may_be_in_digest(const Site& site) {
+  return site.written.silent_devices + site.written.low_batteries > 0 ||
+         std::ranges::any_of(site.devices, [&](const Device& key) { return is_long_quiet(site, key); });
+}
+
 }  // namespace
 
 Digest digest_of(const Registry& registry, const std::function<bool(const std::string&)>& wanted, std::int64_t now_ms,
@@ -51,16 +70,17 @@ Digest digest_of(const Registry& registry, const std::function<bool(const std::s
   Digest digest;
   for (const auto& entry : registry.sites()) {
     const Site& site = entry.second;
-    if (site.written.silent_devices + site.written.low_batteries == 0 || !wanted(entry.first)) continue;
+    if (!may_be_in_digest(site) || !wanted(entry.first)) continue;
     const DigestSite named{registry.names(), entry.first, labels_of(sites, entry.first)};
     for_each_device(site, [&](const WholeDevice& device) {
       // A dead hub is one fault of its site.
       const auto blames_hub = [](const Device* key) { return key->offline && (key->is_hub || key->via_hub); };
       const bool is_explained =
           site.written.silent || (site.written.dead_hubs > 0 && std::ranges::any_of(device.keys, blames_hub));
-      if (site.present && !is_explained && (device.offline() || device.silent()))
-        add_silent(digest, named, device, now_ms);
       if (device.low_battery()) add_low_battery(digest, named, device);
+      if (!site.present || is_explained) return;
+      if (device.offline() || device.silent()) return add_silent(digest, named, device, now_ms);
+      add_if_unheard(digest, named, site, device);
     });
   }
   return digest;

@@ -23,7 +23,14 @@ struct Digest {
   std::vector<Noisy> noisiest = {};
   std::vector<std::string> record_lines = {};
 
-  bool empty() const { return silent + low_batteries + noisy + on_record == 0; }
+  // Devices whose silence is not judged, since they report only changes, and that have sent nothing for two weeks.
+  struct Unheard {
+    std::string site, line;
+    std::int64_t last_ms = 0;
+  };
+  std::vector<Unheard> unheard = {};
+
+  bool empty() const { return silent + low_batteries + noisy + on_record == 0 && unheard.empty(); }
 };
 
 // Covers the sites for which `wanted` returns true, as of the tracker's last update_states(). `sites` has the names

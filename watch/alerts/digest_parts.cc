@@ -60,16 +60,24 @@ void add_on_record(Digest& digest, const Audience& audience, const DigestSources
       digest.record_lines.push_back(fmt::format("{}: {}", title, finding.text()));
   };
   // The id of a change is about its time. Programs have had the fault itself.
-  for (const auto& [key, fault] : sources.faults)
+  for (const auto& [key, fault] : sources.faults.notices())
     if (audience.people && fault.open && wall_ms - fault.opened_id < Series::day_ms &&
         fault.alert_class() == AlertClass::record)
       add(fault.title(), {fault.kind, fault.subject, fault.note, unknown, "", fault.site});
   for (const Finding& mishap : sources.mishaps) add(label(mishap.kind), mishap);
 }
 
+// A site's devices become unheard in the order of their last events, so one time says which of them were listed.
+std::string unheard_memo(const Audience& audience, const Digest::Unheard& device) {
+  return fmt::format("{}/{}/unheard", audience.id, device.site);
+}
+
 }  // namespace
 
 void complete_digest(Digest& digest, const Audience& audience, const DigestSources& sources, std::int64_t wall_ms) {
+  std::erase_if(digest.unheard, [&](const Digest::Unheard& device) {
+    return device.last_ms <= sources.faults.memo(unheard_memo(audience, device));
+  });
   if (audience.people || audience.hears_all()) add_noisy(digest, audience, sources, wall_ms);
   // Notes ask for nothing, so people get them only along with something that does.
   if (audience.hears_all() && !(audience.people && digest.empty())) add_on_record(digest, audience, sources, wall_ms);
@@ -85,6 +93,10 @@ bool is_digest_due(Journal& faults, const Audience& audience, const Digest& dige
 void note_digest_sent(Journal& faults, const Audience& audience, const Digest& digest, std::int64_t wall_ms) {
   faults.set_memo(audience.id + "/digest", wall_ms);
   faults.set_memo(audience.id + "/overdue", digest.overdue);
+  for (const Digest::Unheard& device : digest.unheard) {
+    const std::string name = unheard_memo(audience, device);
+    faults.set_memo(name, std::max(faults.memo(name), device.last_ms));
+  }
 }
 
 }  // namespace edgelog::ops::watch

@@ -8,12 +8,13 @@ namespace edgelog::ops::watch {
 struct DigestSources {
   const Repeats& repeats;
   const DetectorTable& detectors;
-  const Journal::ByKey& faults;
+  Journal& faults;
   const std::vector<Finding>& mishaps;  // see past_mishaps()
   SiteFacts facts;
 };
 
-// Adds the noisiest devices and what is only on record, as far as this audience hears of them.
+// Adds the noisiest devices and what is only on record, as far as this audience hears of them. Of the unheard devices,
+// it keeps those that no earlier digest had.
 void complete_digest(Digest& digest, const Audience& audience, const DigestSources& sources, std::int64_t wall_ms);
 
 // A digest goes out once a day, or `pause_ms` after the last one if the overdue devices have changed. `faults` keeps

@@ -11,15 +11,16 @@
 namespace edgelog::ops::watch {
 namespace {
 
-// Nested values are the device's own, and may hold a name under any field.
+// Nested values are the device's own, and may hold a name under any field. So may any text of a query's result, such as
+// a number plate or a tenant.
 bool may_name_a_person(const json::Field& field, const Notice& alarm) {
   if (text::is_personal_name(field.name) || field.value.kind == json::Kind::nested) return true;
   const auto spares_numbers = [](const auto& header) {
     return header.first == text::personal_header && header.second == text::personal_texts;
   };
-  return alarm.alarm.personal &&
-         (field.value.kind == json::Kind::string ||
-          (field.value.kind == json::Kind::number && std::ranges::none_of(alarm.event->headers, spares_numbers)));
+  if (field.value.kind == json::Kind::string) return alarm.alarm.from_query || alarm.alarm.personal;
+  return alarm.alarm.personal && field.value.kind == json::Kind::number &&
+         std::ranges::none_of(alarm.event->headers, spares_numbers);
 }
 
 // A device may send anything beside its alarm, such as the code that was typed, so only known fields pass: the event
@@ -37,9 +38,9 @@ bool explains_alarm(const json::Field& field, const Notice& alarm) {
          alarm.subject.starts_with(std::string(name) + ' ');
 }
 
-// The author of a query has chosen its columns.
+// The author of a query has chosen its numbers.
 bool may_tell(const json::Field& field, const Notice& alarm, bool personal) {
-  if (text::is_common_secret(field.name)) return false;
+  if (text::is_common_secret(field.name) && !text::is_gpio_pin(field.name, field.value.raw)) return false;
   return personal || (!may_name_a_person(field, alarm) && (alarm.alarm.from_query || explains_alarm(field, alarm)));
 }
 

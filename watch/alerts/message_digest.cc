@@ -18,6 +18,8 @@ std::string digest_part(std::string_view heading, std::int64_t count, const std:
 std::string digest_lead(const Digest& digest) {
   std::string text;
   if (digest.silent > 0) text += fmt::format("Check {} that stopped sending.\n", plural(digest.silent, "device"));
+  if (!digest.unheard.empty())
+    text += fmt::format("Try {} that sent nothing for two weeks.\n", plural(std::ssize(digest.unheard), "device"));
   if (digest.low_batteries > 0)
     text += fmt::format("Replace the battery of {}.\n", plural(digest.low_batteries, "device"));
   if (digest.noisy > 0) text += fmt::format("Repair {} whose alarm keeps returning.\n", plural(digest.noisy, "device"));
@@ -57,13 +59,22 @@ std::string digest_title(const Digest& digest, const Audience& audience) {
     parts.push_back(plural(digest.silent, "device") + " silent");
   else if (digest.low_batteries > 0)
     parts.push_back(plural(digest.low_batteries, "device") + " with a low battery");
+  if (!digest.unheard.empty()) parts.push_back(plural(std::ssize(digest.unheard), "device") + " quiet for two weeks");
   if (digest.noisy > 0) parts.push_back(plural(digest.noisy, "noisy device"));
   if (digest.on_record > 0) parts.push_back(plural(digest.on_record, "note") + " for the record");
   return joined(parts);
 }
 
+std::string unheard_part(const Digest& digest) {
+  std::vector<std::string> lines;
+  for (const Digest::Unheard& device : digest.unheard)
+    if (lines.size() < Digest::names_max) lines.push_back(device.line);
+  return digest_part("Unused or dead, and listed only this once", std::ssize(digest.unheard), lines);
+}
+
 std::string_view digest_page(const Digest& digest) {
   if (digest.silent + digest.low_batteries > 0) return "devices?show=attention";
+  if (!digest.unheard.empty()) return "devices";
   return digest.noisy > 0 ? "alerts?show=alarms" : "losses";
 }
 
@@ -81,7 +92,7 @@ Message digest_message(const Digest& digest, const Sender& sender, const Audienc
   std::vector<std::string> noisy_lines;
   noisy_lines.reserve(digest.noisiest.size());
   for (const Digest::Noisy& one : digest.noisiest) noisy_lines.push_back(shortened(one.what, 400));
-  message.body += digest_part("Silent", digest.silent, digest.silent_lines) +
+  message.body += digest_part("Silent", digest.silent, digest.silent_lines) + unheard_part(digest) +
                   digest_part("Low battery", digest.low_batteries, digest.battery_lines) +
                   digest_part("Alarms that keep returning", digest.noisy, noisy_lines) +
                   digest_part("For the record", digest.on_record, digest.record_lines) + digest_commands(digest);

@@ -167,6 +167,22 @@ TEST(Devices, AnIrregularSensorNeedsNoRuleButWhatIsOnlyUnusedStaysQuiet) {
   EXPECT_EQ(b.site().written.silent_devices, 3);
 }
 
+TEST(Devices, OneThatReportsOnlyChangesIsUnheardAfterTwoWeeksAlsoAcrossARestart) {
+  Building b;
+  for (const char* device : {"window", "hatch"}) b.send(device, R"({"open":false})");
+  b.live(7 * day, {{"hall", 30}});
+  b.restart();
+  b.site().intervals["hatch"] = Site::exempt;
+  b.live(7 * day - hour, {{"hall", 30}});
+  EXPECT_TRUE(b.digest.empty());
+  b.live(2 * hour, {{"hall", 30}});
+  ASSERT_EQ(b.digest.unheard.size(), 1U);
+  EXPECT_TRUE(b.digest.unheard[0].line.starts_with("ams/window: last event 14 d")) << b.digest.unheard[0].line;
+  b.send("window", R"({"open":true})");
+  b.live(minute, {});
+  EXPECT_TRUE(b.digest.empty());
+}
+
 TEST(Devices, ASiteOfLampsCanFallSilentAndADeviceThatLeavesIsNoNewOne) {
   Building b;
   b.send("lamp");

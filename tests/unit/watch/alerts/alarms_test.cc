@@ -248,5 +248,17 @@ TEST_F(AlarmsTest, MessagesSayWhoWasInvolvedOnlyOnRequest) {
   for (const auto& [key, value] : records) EXPECT_THAT(key + value, Not(HasSubstr("p-007")));
 }
 
+TEST_F(AlarmsTest, AQuerysTextsReachOnlyADestinationThatAsks) {
+  listeners = {{{"ops"}}, {{"guard"}}};
+  listeners[1].audience.personal = true;
+  publish("ams/gate", R"({"plate":"AB-12-CD","minutes":95})", 0, "Parked too long");
+  turn();
+  for (const Format format : {Format::json, Format::teams, Format::ntfy, Format::alertmanager}) {
+    EXPECT_THAT(post_of(listeners[0].messages.at(0), format).body,
+                testing::AllOf(HasSubstr("ams/gate"), HasSubstr("minutes"), Not(HasSubstr("AB-12-CD"))));
+    EXPECT_THAT(post_of(listeners[1].messages.at(0), format).body, HasSubstr("AB-12-CD"));
+  }
+}
+
 }  // namespace
 }  // namespace edgelog::ops::watch

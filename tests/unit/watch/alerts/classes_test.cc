@@ -153,6 +153,26 @@ TEST_F(ClassesTest, AdviceReachesPeopleOnlyInADigestThatAsksForSomething) {
   EXPECT_EQ(titles(), (Titles{"1 device silent, 1 note for the record", "1 device silent"}));
 }
 
+TEST_F(ClassesTest, AnUnheardDeviceIsInOneDigestForEachSilence) {
+  Digest found;
+  const auto next_day = [&] {
+    send_digests(found);
+    turn(25 * hour_ms);
+    restart();
+  };
+  found.unheard = {{"ams", "ams/window: last event 14 d ago", 1000}};
+  next_day();
+  next_day();
+  EXPECT_EQ(titles(), Titles{"1 device quiet for two weeks"});
+  found.unheard.push_back({"rtm", "rtm/window: last event 14 d ago", 500});
+  next_day();
+  EXPECT_THAT(last().body, testing::AllOf(testing::HasSubstr("rtm/window"), testing::Not(testing::HasSubstr("ams/"))));
+  found.unheard[0].last_ms = 2000;  // It has spoken, and fallen silent again.
+  next_day();
+  next_day();
+  EXPECT_EQ(titles(), Titles(3, "1 device quiet for two weeks"));
+}
+
 TEST_F(ClassesTest, ARefillSendsWhatIsOpenAndOneMessageForWhatHasEnded) {
   more_headers["edgelog.refill"] = "1";
   publish("ams/kitchen", smoke, 9 * hour_ms);

@@ -81,7 +81,7 @@ class Watchtower {
   // Sends the digests that are due, with these silent devices and low batteries.
   void send_digests(const Digest& of_devices = {}, const std::vector<Finding>& mishaps = {}) {
     const DigestSources sources{
-        alarm_journal->repeats(), alarms->sensing().table(), fault_journal_->notices(), mishaps, {sites, mutes}};
+        alarm_journal->repeats(), alarms->sensing().table(), *fault_journal_, mishaps, {sites, mutes}};
     for (Listener& listener : listeners) {
       Digest digest = of_devices;
       if (!is_digest_due(*fault_journal_, listener.audience, digest, wait_ms, {now_ms, now_ms})) continue;
