@@ -5,11 +5,10 @@
 #include <array>
 
 #include "common/rdkafka/remedy.h"
+#include "common/wire/safe_topic.h"
 
 namespace edgelog::rdkafka {
 namespace {
-
-constexpr int safe_replicas = 3, cluster_default = -1;
 
 template <class Send>
 Result<Owned<rd_kafka_event_t>> admin_request(rd_kafka_t* client, const std::string& what, int wait_ms, Send send) {
@@ -25,13 +24,12 @@ Result<Owned<rd_kafka_event_t>> admin_request(rd_kafka_t* client, const std::str
   return event;
 }
 
-// A cluster's default is usually one replica, so the loss of one broker would lose the topic.
-Result<int> replicas_for_new_topics(rd_kafka_t* client, const std::string& topic, int wait_ms) {
+Result<std::size_t> count_brokers(rd_kafka_t* client, const std::string& topic, int wait_ms) {
   const rd_kafka_metadata_t* metadata = nullptr;
   if (const auto error = rd_kafka_metadata(client, 1, nullptr, &metadata, wait_ms))
     return Error{Code::io, fmt::format("create topic {}: look up the brokers: {}", topic, error_text(error))};
   const Owned<const rd_kafka_metadata_t> owner(metadata);
-  return metadata->broker_cnt >= safe_replicas ? safe_replicas : cluster_default;
+  return static_cast<std::size_t>(metadata->broker_cnt);
 }
 
 // `only_own` leaves out the broker's defaults. A refusal is then an error, lest it pass for a topic without settings.
@@ -58,17 +56,14 @@ Result<std::map<std::string, std::string>> read_topic_settings(rd_kafka_t* clien
   return settings;
 }
 
-}  // namespace
-
-Result<bool> create_topic(rd_kafka_t* client, const std::string& topic, int partitions, const KafkaProperties& settings,
-                          int wait_ms) {
-  const auto replicas = TAKE(replicas_for_new_topics(client, topic, wait_ms));
+Result<bool> ask_to_create(rd_kafka_t* client, const std::string& topic, int partitions,
+                           const wire::TopicChoice& choice, int wait_ms) {
   std::array<char, 256> text{};
   const Owned<rd_kafka_NewTopic_t> wanted(
-      rd_kafka_NewTopic_new(topic.c_str(), partitions, replicas, text.data(), text.size()));
+      rd_kafka_NewTopic_new(topic.c_str(), partitions, choice.replicas, text.data(), text.size()));
   if (!wanted) return Error{Code::invalid, fmt::format("topic {}: {}", topic, text.data())};
-  if (replicas == safe_replicas) rd_kafka_NewTopic_set_config(wanted.get(), "min.insync.replicas", "2");
-  for (const auto& [name, value] : settings) rd_kafka_NewTopic_set_config(wanted.get(), name.c_str(), value.c_str());
+  for (const auto& [name, value] : choice.all_settings())
+    rd_kafka_NewTopic_set_config(wanted.get(), name.c_str(), value.c_str());
   const auto event = admin_request(client, "create topic " + topic, wait_ms, [&](auto* options, auto* queue) {
     rd_kafka_NewTopic_t* one = wanted.get();
     rd_kafka_CreateTopics(client, &one, 1, options, queue);
@@ -77,10 +72,22 @@ Result<bool> create_topic(rd_kafka_t* client, const std::string& topic, int part
   std::size_t count = 0;
   const auto* const* results =
       rd_kafka_CreateTopics_result_topics(rd_kafka_event_CreateTopics_result(event->get()), &count);
-  if (count == 0 || !rd_kafka_topic_result_error(results[0])) return true;
-  if (rd_kafka_topic_result_error(results[0]) == RD_KAFKA_RESP_ERR_TOPIC_ALREADY_EXISTS) return false;
+  const rd_kafka_resp_err_t error = count == 0 ? RD_KAFKA_RESP_ERR_NO_ERROR : rd_kafka_topic_result_error(results[0]);
+  if (error == RD_KAFKA_RESP_ERR_NO_ERROR) return true;
+  if (error == RD_KAFKA_RESP_ERR_TOPIC_ALREADY_EXISTS) return false;
+  if (wire::refuses_a_setting(error) && !choice.optional.empty())
+    return ask_to_create(client, topic, partitions, {choice.replicas, choice.settings}, wait_ms);
   const char* reason = rd_kafka_topic_result_error_string(results[0]);
   return Error{Code::io, fmt::format("create topic {}: {}", topic, with_remedy(reason))};
+}
+
+}  // namespace
+
+Result<bool> create_topic(rd_kafka_t* client, const std::string& topic, int partitions, const KafkaProperties& settings,
+                          int wait_ms) {
+  const auto brokers = TAKE(count_brokers(client, topic, wait_ms));
+  const wire::TopicChoice wanted{.settings = {settings.begin(), settings.end()}};
+  return ask_to_create(client, topic, partitions, wire::safe_topic(topic, wanted, brokers), wait_ms);
 }
 
 Result<std::map<std::string, std::string>> topic_settings(rd_kafka_t* client, const std::string& topic, int wait_ms) {

@@ -45,29 +45,22 @@ const std::vector<std::string>& judged_broker_settings() {
   return names;
 }
 
-std::vector<std::pair<std::string, std::string>> settings_to_create(bool compacted, const ExpectedSettings& expected) {
-  std::vector<std::pair<std::string, std::string>> out{
-      {"cleanup.policy", compacted ? "compact" : "delete"},
-      {"message.timestamp.type", "CreateTime"},
-  };
+wire::TopicChoice settings_to_create(bool compacted, const ExpectedSettings& expected) {
+  wire::TopicChoice wanted{
+      expected.replication,
+      {{"cleanup.policy", compacted ? "compact" : "delete"}, {"message.timestamp.type", "CreateTime"}}};
   if (compacted) {
-    out.emplace_back("segment.ms", "600000");  // only closed segments are compacted
+    wanted.optional["segment.ms"] = "600000";  // only closed segments are compacted
   } else {
-    out.emplace_back("compression.type", "producer");
-    out.emplace_back("retention.ms", std::to_string(to_millis(expected.retention)));
-    out.emplace_back("message.timestamp.after.max.ms", std::to_string(no_limit));
-    if (expected.tiered) out.emplace_back("remote.storage.enable", "true");
+    wanted.optional["compression.type"] = "producer";
+    wanted.settings["retention.ms"] = std::to_string(to_millis(expected.retention));
+    if (expected.tiered) wanted.settings["remote.storage.enable"] = "true";
     constexpr std::int64_t kafka_default = 1'048'588;
     if (expected.batch_bytes_max > kafka_default)
-      out.emplace_back("max.message.bytes", std::to_string(expected.batch_bytes_max));
+      wanted.settings["max.message.bytes"] = std::to_string(expected.batch_bytes_max);
   }
-  // Where the cluster chooses the replicas, it may choose one: with two that have to be in sync nothing could be
-  // written then. With fewer than three, what one machine acknowledged may be nowhere else: it must be on its disk.
-  if (expected.replication >= safe_replication)
-    out.emplace_back("min.insync.replicas", "2");
-  else if (!compacted)
-    out.emplace_back("flush.messages", "1");
-  return out;
+  // Sites write the gateway's own topics too, so all count as theirs. `expected` has counted the brokers.
+  return wire::safe_topic("", std::move(wanted), 0);
 }
 
 std::vector<std::string> judge_topic(const std::string& topic, const SettingsMap& settings, bool compacted,

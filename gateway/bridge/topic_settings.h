@@ -8,11 +8,12 @@
 #include <vector>
 
 #include "common/base/time.h"
+#include "common/wire/safe_topic.h"
 
 namespace edgelog::gateway {
 
-inline constexpr std::int16_t replication_of_cluster = -1;         // by its default.replication.factor
-inline constexpr std::int16_t safe_replication = 3;                // one may be away, and two are in sync
+inline constexpr std::int16_t replication_of_cluster = -1;  // by its default.replication.factor
+inline constexpr std::int16_t safe_replication = wire::safe_replicas;
 inline constexpr Duration unlimited_retention = milliseconds(-1);  // Kafka's mark
 
 using SettingsMap = std::map<std::string, std::string>;
@@ -34,7 +35,7 @@ struct TopicShape {
 const std::vector<std::string>& judged_topic_settings();
 const std::vector<std::string>& judged_broker_settings();
 
-std::vector<std::pair<std::string, std::string>> settings_to_create(bool compacted, const ExpectedSettings& expected);
+wire::TopicChoice settings_to_create(bool compacted, const ExpectedSettings& expected);
 // Sentences about what is wrong; a setting that the log does not tell is not judged.
 std::vector<std::string> judge_topic(const std::string& topic, const SettingsMap& settings, bool compacted,
                                      const TopicShape& shape, const ExpectedSettings& expected);

@@ -149,6 +149,16 @@ std::vector<std::pair<std::string, std::int32_t>> Topics::missing_topics() {
   return missing;
 }
 
+std::vector<wire::CreateTopicsRequest::Topic::Config> Topics::configs_for(const std::string& name,
+                                                                          wire::TopicChoice choice) const {
+  // Answers may hold what devices sent, and only closed segments are deleted.
+  if (name == fleet::questions_topic) choice.optional["segment.ms"] = "3600000";
+  if (refused_settings_.contains(name)) choice.optional.clear();
+  std::vector<wire::CreateTopicsRequest::Topic::Config> configs;
+  for (const auto& [key, value] : choice.all_settings()) configs.push_back({key, value});
+  return configs;
+}
+
 void Topics::create_missing() {
   step_ = Step::creating;
   create_errors_.clear();
@@ -172,7 +182,7 @@ void Topics::create_missing() {
     topic.replication_factor = broker_chooses ? std::int16_t{-1} : wanted.replication;
     ExpectedSettings own = wanted;
     if (name == uplink::gaps_topic) own.retention = unlimited_retention;
-    for (auto& [key, value] : settings_to_create(compacted, own)) topic.configs.push_back({key, value});
+    topic.configs = configs_for(name, settings_to_create(compacted, own));
   };
   for (const auto& [name, partitions] : missing_topics()) {
     const std::int32_t used = used_partitions_.contains(name) ? used_partitions_.at(name) : 0;
@@ -184,8 +194,6 @@ void Topics::create_missing() {
   for (const std::string& name : own_needed_) {
     if (there.contains(name)) continue;
     add(name, 1, name == fleet::sites_topic);
-    // Answers may hold what devices sent, and only closed segments are deleted.
-    if (name == fleet::questions_topic) request.topics.back().configs.push_back({"segment.ms", "3600000"});
   }
   if (!enough_brokers(missing)) return describe();
   if (chosen_here && !broker_asked_) return ask_for_broker_settings();
@@ -214,6 +222,10 @@ void Topics::ask_for_broker_settings() {
   client_.ask<wire::DescribeConfigsResponse>(broker, client::Way::control, std::move(request), step_timeout, take);
 }
 
+bool Topics::may_try_with_less(const wire::CreateTopicsResponse::Topic& refused) {
+  return wire::refuses_a_setting(wire::code(refused.error_code)) && refused_settings_.insert(refused.name).second;
+}
+
 void Topics::created(const wire::CreateTopicsResponse& response) {
   bool made = false;
   const std::set<std::string> existed = std::exchange(existing_, {});
@@ -221,7 +233,7 @@ void Topics::created(const wire::CreateTopicsResponse& response) {
     const bool exists = topic.error_code == ErrorCode::topic_already_exists;
     if (exists) existing_.insert(topic.name);
     if (topic.error_code == ErrorCode::none) LOG(info, "created topic {}", topic.name);
-    if (topic.error_code == ErrorCode::none || (exists && !existed.contains(topic.name)))
+    if (topic.error_code == ErrorCode::none || (exists && !existed.contains(topic.name)) || may_try_with_less(topic))
       made = true;
     else if (exists)  // Metadata lags behind, or hides it from this user.
       create_errors_[topic.name] = fmt::format("topic {}: exists, but the log does not show it: if that lasts, {}",

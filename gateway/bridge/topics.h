@@ -97,6 +97,10 @@ class Topics {
   void end_cycle(bool good);
   std::int64_t producer_memory_ms() const;
   void keep_gaps();
+  std::vector<wire::CreateTopicsRequest::Topic::Config> configs_for(const std::string& name,
+                                                                    wire::TopicChoice choice) const;
+  // True at the first refusal of a topic's settings. The next attempt leaves the optional ones out.
+  bool may_try_with_less(const wire::CreateTopicsResponse::Topic& refused);
   void judge();
   std::vector<std::string> blocking() const;
 
@@ -118,6 +122,7 @@ class Topics {
   std::map<std::string, std::string> create_errors_;
   std::set<std::string> denied_;    // to create, in this cycle
   std::set<std::string> existing_;  // said the last CreateTopics, while metadata did not
+  std::set<std::string> refused_settings_;
   bool settings_denied_ = false;
   bool broker_asked_ = false;  // for `broker_settings_`
   std::vector<std::string> findings_;

@@ -14,6 +14,8 @@
 #include "common/wire/describe_log_dirs.h"
 #include "common/wire/incremental_alter_configs.h"
 #include "common/wire/list_offsets.h"
+#include "common/wire/safe_topic.h"
+#include "ops/kafka/brokers.h"
 #include "ops/kafka/reader.h"
 
 namespace edgelog::ops {
@@ -147,18 +149,22 @@ void take_log_dir(const wire::DescribeLogDirsResponse::Result& dir, Node& node, 
     }
 }
 
+Status check_results(const std::string& topic, const auto& results) {
+  for (const auto& result : results) {
+    if (result.error_code == wire::ErrorCode::topic_already_exists)
+      return Error{Code::exists, fmt::format("topic {} exists already; `edgelog topic set` changes it", topic)};
+    TRY(check(result.error_code, "topic " + topic, result.error_message));
+  }
+  return Ok{};
+}
+
 // Sends a change of one topic to the controller. `results` is the response's list with the one outcome.
 template <class Response, class Results>
 Status change_topic(Cluster& cluster, const std::string& topic, const auto& request, Results Response::* results) {
   return cluster.retrying([&]() -> Status {
     const auto response = cluster.ask<Response>(cluster.controller(), request);
     if (!response) return response.error();
-    for (const auto& result : *response.*results) {
-      if (result.error_code == wire::ErrorCode::topic_already_exists)
-        return Error{Code::exists, fmt::format("topic {} exists already; `edgelog topic set` changes it", topic)};
-      TRY(check(result.error_code, "topic " + topic, result.error_message));
-    }
-    return Ok{};
+    return check_results(topic, *response.*results);
   });
 }
 
@@ -174,6 +180,40 @@ Status with_nearest_setting(Cluster& cluster, Status outcome, const SettingChang
     return Error{refusal.code, refusal.what + config::did_you_mean(name, known)};
   }
   return outcome;
+}
+
+// Our own brokers give a topic three replicas, or five among five brokers, and a majority acknowledges from its disks.
+bool replicates_safely(Cluster& cluster, const NewTopic& topic) {
+  return topic.replicas < 1 && std::ssize(cluster.brokers()) >= wire::safe_replicas && memberships(cluster);
+}
+
+wire::TopicChoice choice_for(Cluster& cluster, const NewTopic& topic) {
+  wire::TopicChoice wanted{topic.replicas};
+  for (const auto& [name, value] : topic.settings) {
+    const bool only_tunes = topic.name.starts_with("edgelog.") && name.starts_with("segment.");
+    if (value) (only_tunes ? wanted.optional : wanted.settings)[name] = *value;
+  }
+  const bool is_safe = replicates_safely(cluster, topic);
+  wire::TopicChoice chosen = wire::safe_topic(topic.name, wanted, cluster.brokers().size());
+  if (is_safe) wanted.optional = std::move(chosen.optional);
+  return is_safe ? wanted : chosen;
+}
+
+Status ask_to_create(Cluster& cluster, const NewTopic& topic, wire::TopicChoice choice) {
+  const auto attempt = [&]() -> Result<wire::CreateTopicsResponse> {
+    wire::CreateTopicsRequest request{{{topic.name, topic.partitions, choice.replicas}}, cluster.timeout_ms()};
+    for (const auto& [name, value] : choice.all_settings()) request.topics[0].configs.push_back({name, value});
+    return cluster.ask<wire::CreateTopicsResponse>(cluster.controller(), request);
+  };
+  return cluster.retrying([&]() -> Status {
+    auto response = TAKE(attempt());
+    const auto is_refused = [](const auto& result) { return wire::refuses_a_setting(wire::code(result.error_code)); };
+    if (!choice.optional.empty() && std::ranges::any_of(response.topics, is_refused)) {
+      choice.optional.clear();
+      response = TAKE(attempt());
+    }
+    return check_results(topic.name, response.topics);
+  });
 }
 
 }  // namespace
@@ -291,10 +331,7 @@ Result<std::vector<TopicSetting>> topic_settings(Cluster& cluster, const std::st
 }
 
 Status create_topic(Cluster& cluster, const NewTopic& topic) {
-  wire::CreateTopicsRequest request{{{topic.name, topic.partitions, topic.replicas}}, cluster.timeout_ms()};
-  for (const auto& [name, value] : topic.settings)
-    if (value) request.topics[0].configs.push_back({name, value});
-  const Status created = change_topic(cluster, topic.name, request, &wire::CreateTopicsResponse::topics);
+  const Status created = ask_to_create(cluster, topic, choice_for(cluster, topic));
   TRY(with_nearest_setting(cluster, created, topic.settings));
   TRY(cluster.refresh());
   return cluster.retrying([&]() -> Status {

@@ -43,9 +43,7 @@ ExpectedSettings expected(std::int16_t replication = replication_of_cluster) {
 }
 
 SettingsMap as_created(bool compacted, std::int16_t replication) {
-  SettingsMap out;
-  for (const auto& [name, value] : settings_to_create(compacted, expected(replication))) out[name] = value;
-  return out;
+  return settings_to_create(compacted, expected(replication)).all_settings();
 }
 
 TEST(TopicSettingsTest, WhatIsMadeIsCalledGood) {
@@ -107,6 +105,11 @@ class TopicsTest : public ::testing::Test {
       const auto request = asked.as<wire::CreateTopicsRequest>();
       wire::CreateTopicsResponse response;
       for (const auto& topic : request.topics) {
+        if (std::ranges::count(topic.configs, forbidden, &wire::CreateTopicsRequest::Topic::Config::name) > 0) {
+          response.topics.emplace_back().name = topic.name;
+          response.topics.back().error_code = wire::ErrorCode::policy_violation;
+          continue;
+        }
         made[topic.name].first = topic.replication_factor;
         for (const auto& config : topic.configs) made[topic.name].second.push_back(config.name);
         log.add_topic(topic.name, static_cast<std::size_t>(topic.num_partitions), 1);
@@ -147,6 +150,7 @@ class TopicsTest : public ::testing::Test {
   std::map<std::string, std::pair<std::int16_t, std::vector<std::string>>> made;  // replication, names of settings
   std::vector<TopicsKnown> told;
   std::vector<std::string> found;
+  std::string forbidden;  // a setting that the cluster's policy refuses
   bool hold_ends = false;
 };
 
@@ -170,6 +174,20 @@ TEST_F(TopicsTest, LeavesTheReplicasToTheClusterByDefault) {
   EXPECT_EQ(made["edgelog.fleet"].first, -1);
   ASSERT_FALSE(told.empty());
   EXPECT_EQ(told.back().topics.size(), 3u);
+}
+
+TEST_F(TopicsTest, DoesWithoutOptionalSettingsThatTheClusterRefuses) {
+  forbidden = "compression.type";
+  start(replication_of_cluster);
+  run(seconds(3));
+  EXPECT_THAT(made["doors"].second, Contains("flush.messages"));
+}
+
+TEST_F(TopicsTest, CreatesNoTopicThatWouldAcknowledgeFromMemory) {
+  forbidden = "flush.messages";
+  start(replication_of_cluster);
+  run(seconds(15));
+  EXPECT_THAT(made, IsEmpty());
 }
 
 TEST_F(TopicsTest, TakesThreeReplicasWhereThreeBrokersAre) {
