@@ -11,6 +11,7 @@
 #include "common/config/settings.h"
 #include "common/rdkafka/client.h"
 #include "connect/worker/kinds.h"
+#include "ops/adapters/erasing_login.h"
 #include "ops/adapters/local_times.h"
 #include "ops/adapters/worker_announcer.h"
 #include "ops/pipeline/connectors.h"
@@ -308,6 +309,7 @@ std::optional<int> read_config(int argc, const char* const* argv, ConnectConfig&
     TRY(config::read_kafka_file(config.kafka_config, config.kafka));
     return rdkafka::check_properties(config.kafka);
   });
+  settings.check([&] { return config.sinks.empty() ? Ok{} : ops::check_login_obeys_erasures("a sink", config.kafka); });
   const auto arguments = without_removal(argc, argv, config);
   const auto code = settings.start(static_cast<int>(arguments.size()), arguments.data());
   config.checks = code == 0 && settings.checked();

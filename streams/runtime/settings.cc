@@ -7,6 +7,7 @@
 
 #include "common/config/settings.h"
 #include "common/worker/pause.h"
+#include "ops/adapters/erasing_login.h"
 #include "ops/adapters/worker_announcer.h"
 #include "ops/pipeline/subscription.h"
 #include "streams/runtime/catalog.h"
@@ -121,7 +122,8 @@ std::optional<int> read_config(int argc, const char* const* argv, StreamsConfig&
   });
   settings.check([&]() -> Status {
     if (!kafka_config.empty()) TRY(config::read_kafka_file(kafka_config, environment.kafka.properties));
-    return rdkafka::check_properties(environment.kafka.properties);
+    TRY(rdkafka::check_properties(environment.kafka.properties));
+    return ops::check_login_obeys_erasures("a query", environment.kafka.properties);
   });
   settings.check([&] { return read_access(admin, token_file, config); });
   // A normal start goes on with the good queries.

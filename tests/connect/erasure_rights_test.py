@@ -47,3 +47,11 @@ class ErasureRights(harness.TestCase):
         with estate.log.connect('admin') as admin:
             (granted,) = admin.call('DescribeAcls', 3, **ON_REQUESTS)['resources']
         self.assertEqual([(one['principal'], one['operation']) for one in granted['acls']], COPIER_READS)
+
+    def test_a_sink_or_query_refuses_a_login_with_which_it_could_not_obey(self) -> None:
+        login = '[kafka]\n"security.protocol" = "sasl_plaintext"\n"sasl.mechanism" = "OAUTHBEARER"\n'
+        sink = f'[sink.hook]\ntopics = ["doors"]\ndatabase = "sqlite://{self.folder}/sink.db"\n'
+        for program, text in ('edgelog-connect', login + sink), ('edgelog-streams', login):
+            done = self.call(program, '--config', write_text(self.folder / 'worker.toml', text), '--check-config')
+            self.assertEqual(done.returncode, 2, done.stderr)
+            self.assertRegex(done.stderr, 'OAUTHBEARER.*could not obey `edgelog erase`: use SCRAM')
