@@ -48,6 +48,7 @@ Result<std::unique_ptr<Age>> Age::encrypt(const std::vector<std::string>& recipi
                     std::string(recipient == "-" ? "./-" : recipient));
   }
   auto age = std::make_unique<Age>();
+  age->encrypts_ = true;
   TRY(age->start(std::move(words)));
   return age;
 }
@@ -118,12 +119,17 @@ Status Age::finish(const Sink& sink) {
   }
 }
 
+// It only warns of a key that it leaves out, whose owner could then not open the backup.
 Status Age::await_exit() {
-  if (id_ != 0 && io::wait_for_exit(std::exchange(id_, 0)) == 0) return Ok{};
+  const bool has_succeeded = id_ != 0 && io::wait_for_exit(std::exchange(id_, 0)) == 0;
   std::array<char, 400> told{};
-  if (::pread(errors_.get(), told.data(), told.size() - 1, 0) <= 0) return Error{Code::io, "age has failed"};
+  const bool has_told = ::pread(errors_.get(), told.data(), told.size() - 1, 0) > 0;
   const std::string_view lines = told.data();
-  return Error{Code::io, std::string(lines.substr(0, lines.find('\n')))};
+  const std::string first(lines.substr(0, lines.find('\n')));
+  if (!has_succeeded) return Error{Code::io, has_told ? first : "age has failed"};
+  if (!encrypts_ || !has_told) return Ok{};
+  return Error{Code::invalid,
+               first + ". Take that key out, or replace it by one of age, or of SSH with Ed25519 or RSA"};
 }
 
 }  // namespace edgelog::backup

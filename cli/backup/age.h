@@ -43,6 +43,7 @@ class Age {
   Status await_exit();
 
   pid_t id_ = 0;
+  bool encrypts_ = false;
   io::OwnedDescriptor socket_, errors_;  // its input and output, and what it writes to stderr
 };
 

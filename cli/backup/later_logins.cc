@@ -5,6 +5,8 @@
 #include <algorithm>
 #include <set>
 
+#include "cli/backup/revocations.h"
+#include "cloud-broker/access/records.h"
 #include "cloud-broker/restore/drivers/users.h"
 #include "common/io/files.h"
 #include "common/io/loop.h"
@@ -56,6 +58,23 @@ std::string names_line(const char* heading, const std::set<std::string>& names) 
   return heading + ops::joined(std::vector(names.begin(), names.end()));
 }
 
+// Returns the users that have gained one. A later Deny rule is a revocation too.
+std::set<std::string> add_recorded_rights(restore::Plan& plan, const std::map<Buffer, std::string>& recorded,
+                                          const UserRecords& users) {
+  std::set<std::string> changed;
+  for (const auto& [key, mark] : recorded) {
+    auto record = broker::access::decode(key, std::nullopt);
+    auto* const right = record ? std::get_if<broker::access::AclRecord>(&*record) : nullptr;
+    if (right == nullptr || plan.metadata.records.contains(key)) continue;
+    const std::string user = *restore::user_of_record(key, std::nullopt);
+    if (!users.contains(user)) continue;
+    right->exists = true;
+    ASSERT(plan.metadata.add(key, Bytes(*broker::access::encode(*right).value)));
+    changed.insert(user);
+  }
+  return changed;
+}
+
 }  // namespace
 
 bool is_of_same_server(const PresentLog& present, const Path& data, const restore::Plan& plan, bool is_paused) {
@@ -94,6 +113,37 @@ std::vector<std::string> keep_later_logins(restore::Plan& plan, const Inventory&
   std::vector<std::string> lines;
   if (!removed.empty()) lines.push_back(names_line("  Removed since, and still removed: ", removed));
   if (!changed.empty()) lines.push_back(names_line("  Added or changed since, and kept so: ", changed));
+  return lines;
+}
+
+UserRecords users_in(const restore::Plan& plan) {
+  UserRecords users;
+  for (const auto& [key, value] : plan.metadata.records)
+    if (const auto user = restore::user_of_record(key, Bytes(value))) users[*user][key] = value;
+  return users;
+}
+
+std::vector<std::string> keep_recorded_logins(restore::Plan& plan, const std::map<Buffer, std::string>& recorded) {
+  const UserRecords saved = users_in(plan);
+  std::set<std::string> present, removed, without_password, added;
+  for (const auto& [key, mark] : recorded) present.insert(restore::user_of_record(key, std::nullopt).value_or(""));
+  std::set<std::string> changed = add_recorded_rights(plan, recorded, saved);
+  for (const auto& [user, records] : saved)
+    for (const auto& [key, value] : records) {
+      const std::string mark = mark_of_login(key, value);
+      if (const auto now = recorded.find(key); now != recorded.end() && now->second == mark) continue;
+      ASSERT(plan.metadata.add(key, std::nullopt));
+      std::set<std::string>& staying = mark.empty() ? changed : without_password;
+      (present.contains(user) ? staying : removed).insert(user);
+    }
+  std::ranges::copy_if(present, std::inserter(added, added.end()),
+                       [&](const std::string& user) { return !saved.contains(user); });
+  std::vector<std::string> lines;
+  for (const auto& [heading, names] :
+       {std::pair("  Removed since, and still removed: ", &removed), std::pair("  With their later rights: ", &changed),
+        std::pair("  WITHOUT a password, since theirs was replaced; run `edgelog user password`: ", &without_password),
+        std::pair("  Added since, and gone: ", &added)})
+    if (!names->empty()) lines.push_back(names_line(heading, *names));
   return lines;
 }
 

@@ -30,24 +30,29 @@ void add_damage(std::vector<std::string>& lines, const std::string& name, const 
 
 }  // namespace
 
-std::vector<std::string> user_lines(const Inventory& restored, const std::optional<Inventory>& replaced) {
-  std::vector<std::string> all, back, changed, gone;
-  for (const auto& [name, records] : restored.users) {
-    all.push_back(name);
-    if (!replaced) continue;
-    const auto later = replaced->users.find(name);
-    if (later == replaced->users.end())
+std::string users_line(const UserRecords& restored) {
+  std::vector<std::string> all;
+  all.reserve(restored.size());
+  for (const auto& [name, records] : restored) all.push_back(name);
+  return "Users: " + (all.empty() ? "none" : ops::joined(all)) + ".";
+}
+
+std::vector<std::string> user_lines(const UserRecords& restored, const UserRecords* replaced) {
+  std::vector<std::string> lines{users_line(restored)}, back, changed, gone;
+  if (replaced == nullptr) {
+    if (!restored.empty())
+      lines.emplace_back("  Repeat every removal and change of a password or right since the backup.");
+    return lines;
+  }
+  for (const auto& [name, records] : restored) {
+    const auto later = replaced->find(name);
+    if (later == replaced->end())
       back.push_back(name);
     else if (later->second != records)
       changed.push_back(name);
   }
-  std::vector<std::string> lines{"Users: " + (all.empty() ? "none" : ops::joined(all)) + "."};
-  if (!replaced) {
-    if (!all.empty()) lines.emplace_back("  Repeat every removal and change of a password or right since the backup.");
-    return lines;
-  }
-  for (const auto& [name, records] : replaced->users)
-    if (!restored.users.contains(name)) gone.push_back(name);
+  for (const auto& [name, records] : *replaced)
+    if (!restored.contains(name)) gone.push_back(name);
   if (!back.empty()) lines.push_back("  Removed since, and BACK; remove them again: " + ops::joined(back));
   if (!changed.empty()) lines.push_back("  With their earlier password or rights: " + ops::joined(changed));
   if (!gone.empty()) lines.push_back("  Added since, and gone: " + ops::joined(gone));
@@ -79,7 +84,7 @@ std::vector<std::string> rollback_lines(const restore::Rollbacks& rollbacks) {
 
 std::string revocation_line(const ServerFiles::Sites& sites) {
   if (!sites.merged) return "Revocations: as at the backup. Repeat later ones: edgelog agent revoke --force NAME";
-  if (sites.revoked_since.empty()) return "Revocations: none went back; this server's register was kept.";
+  if (sites.revoked_since.empty()) return "Revocations: none went back; the later register was kept.";
   return "Revocations: none went back. These later ones were kept: " + ops::joined(sites.revoked_since) + ".";
 }
 

@@ -77,7 +77,11 @@ Status Restoration::check() {
   read_present_log();
   draw_balance();
   find_lakes();
-  return options_.joins() ? Ok{} : check_room();
+  if (options_.joins()) return Ok{};
+  restore::Plan plan = plan_;
+  ServerFiles files = files_;
+  access_lines_ = keep_later_access(plan, files);
+  return check_room();
 }
 
 Path data_directory(const Path& root) {
@@ -110,6 +114,7 @@ Status Restoration::read_file() {
   const auto bytes = TAKE(check_archive_file(options_, files_, outline_, progress_));
   file_bytes_ = bytes;
   later_erasures_.read_beside(options_.file, outline_.heading.cluster_id, options_.identity);
+  read_revocations();
   return Ok{};
 }
 
@@ -250,36 +255,10 @@ Status Restoration::stage() {
       return io::system_error("chown", options_.data);
   if (options_.joins()) return leave_cluster(staging);
   TRY(build_log(staging));
-  if (restores_settings()) {
-    const ServerFiles::Sites sites = files_.merge_register(options_.root);
-    report_.push_back(revocation_line(sites));
-    if (sites.has_newer_ca)
-      report_.emplace_back("The sites' CA: this server's is newer than the backup's, and was kept.");
-    keep_later_secrets();
-    if (!options_.choices.take_over) pause();
-  } else {
-    report_.emplace_back("Revocations: unchanged, since no settings were restored.");
-  }
+  if (restores_settings() && !options_.choices.take_over) pause();
   const auto warnings = TAKE(files_.stage(options_.root));
   report_.insert(report_.end(), warnings.begin(), warnings.end());
   return Ok{};
-}
-
-std::vector<std::string> Restoration::plan_later_logins() {
-  if (present_) later_logins_ = start_of_later_logins(*present_, options_.data, plan_, is_paused(options_.root));
-  if (!later_logins_) return {};
-  return keep_later_logins(plan_, present_->inventory(), *later_logins_);
-}
-
-// The files go with the log's users, or the services could not log in.
-void Restoration::keep_later_secrets() {
-  if (!later_logins_) {
-    report_.emplace_back("Passwords and tokens: as at the backup. Repeat a later `edgelog setup --renew-secrets`.");
-    return;
-  }
-  const std::size_t kept = files_.keep_later_secrets(options_.root, std::min(*later_logins_, outline_.heading.at));
-  report_.push_back(fmt::format("Passwords and tokens: none went back; {} kept.",
-                                ops::plural(static_cast<std::int64_t>(kept), "later file")));
 }
 
 void Restoration::pause() {
@@ -302,7 +281,11 @@ Status Restoration::take_over_bucket() {
 
 Status Restoration::build_log(const Path& staging) {
   if (findings_ && options_.choices.take_over) TRY(take_over_bucket());
-  const std::vector<std::string> kept = plan_later_logins();
+  std::vector<std::string> logins = keep_later_access(plan_, files_);
+  if (logins == access_lines_)
+    logins.clear();
+  else
+    logins.insert(logins.begin(), "Logins have changed since the plan:");
   io::Loop loop;
   auto disk = io::PosixDisk::open(staging, [&loop](std::function<void()> work) { loop.post(std::move(work)); });
   if (!disk) return std::move(disk).error();
@@ -327,14 +310,14 @@ Status Restoration::build_log(const Path& staging) {
     moves = keep_later_moves(later_logins_ ? present_.get() : nullptr, store, inventory.controller, plan_.heading.at);
     return moves ? later_erasures_.add_records(store, inventory.controller, plan_) : moves.error();
   });
-  const auto restored = TAKE(builder.finish(replaced));
+  TRY(builder.finish(replaced));
   std::vector<std::string> losses = rollback_lines(rollbacks);
   if (builder.removed_keys() > 0)
     losses.push_back(fmt::format("Upgrades: {} suspended. To go on with a rollout, repeat `edgelog fleet upgrade`.",
                                  ops::plural(builder.removed_keys(), "order")));
   if (findings_)
     losses.insert(losses.begin(), fmt::format("This cluster writes to {}/{}.", bucket_->url(), generation_));
-  for (const auto& lines : {losses, user_lines(restored, replaced), kept, *moves, later_erasures_.report(plan_)})
+  for (const auto& lines : {losses, logins, *moves, later_erasures_.report(plan_)})
     report_.insert(report_.end(), lines.begin(), lines.end());
   return note_age_of_logins(staging, options_.data, plan_, later_logins_);
 }

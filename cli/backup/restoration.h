@@ -10,6 +10,7 @@
 #include "cli/backup/later_erasures.h"
 #include "cli/backup/present_log.h"
 #include "cli/backup/remote_settings.h"
+#include "cli/backup/revocations.h"
 #include "cli/backup/server_files.h"
 #include "cloud-broker/restore/drivers/bucket_objects.h"
 #include "cloud-broker/restore/plan.h"
@@ -48,6 +49,10 @@ class Restoration {
   const std::string& uncounted() const { return uncounted_; }
   // Why the erasures since the backup cannot be kept. It is empty if they can, or none is recorded here.
   std::string unread_erasures() const { return later_erasures_.problem(); }
+  // Likewise for the removals of users and sites.
+  std::string unread_revocations() const { return later_logins_ ? "" : unread_revocations_; }
+  // After check(): who will be able to log in, in sentences.
+  const std::vector<std::string>& access_lines() const { return access_lines_; }
   bool leaves_cluster() const { return present_ && present_->has_other_brokers(); }
   bool uses_bucket() const { return findings_.has_value(); }
   // The time until which another cluster may be using the history that the plan takes over, or 0.
@@ -75,8 +80,12 @@ class Restoration {
   Status stage();
   Status take_over_bucket();
   Status build_log(const Path& staging);
-  std::vector<std::string> plan_later_logins();
-  void keep_later_secrets();
+  void read_revocations();
+  WallMillis time_of_users() const;
+  // These change the plan and the files, and say how.
+  std::vector<std::string> keep_later_access(restore::Plan& plan, ServerFiles& files);
+  std::vector<std::string> keep_later_users(restore::Plan& plan) const;
+  void keep_later_secrets(ServerFiles& files, std::vector<std::string>& lines) const;
   void pause();
   Status swap_in();
   std::vector<Path> folders() const;
@@ -94,6 +103,9 @@ class Restoration {
   std::vector<std::string> occupied_, report_;
   std::unique_ptr<PresentLog> present_;     // null: there is none, or it cannot be read
   std::optional<WallMillis> later_logins_;  // as start_of_later_logins() gives it
+  std::optional<Revocations> revocations_;
+  std::string unread_revocations_;
+  std::vector<std::string> access_lines_;
   LaterErasures later_erasures_;
   std::string uncounted_;
   std::vector<restore::Balance> balance_;

@@ -6,6 +6,7 @@
 #include <pwd.h>
 #include <sys/stat.h>
 
+#include <algorithm>
 #include <set>
 
 #include "common/enrol/form.h"
@@ -38,7 +39,7 @@ Result<std::string> content_at(const Path& path, const struct stat& about) {
   return S_ISLNK(about.st_mode) ? std::filesystem::read_symlink(path, ignored).string() : std::string();
 }
 
-Status add_tree(const Path& root, const Path& path, ArchiveWriter& archive) {
+Status visit_tree(const Path& root, const Path& path, const VisitFile& visit) {
   struct stat about{};
   if ((is_top_folder(path) ? ::stat : ::lstat)((root / path).c_str(), &about) != 0)
     return errno == ENOENT ? Status(Ok{}) : io::system_error("read", root / path);
@@ -48,13 +49,12 @@ Status add_tree(const Path& root, const Path& path, ArchiveWriter& archive) {
   const passwd* const owner = ::getpwuid(about.st_uid);
   const group* const members = ::getgrgid(about.st_gid);
   const Type type = S_ISDIR(about.st_mode) ? Type::folder : S_ISLNK(about.st_mode) ? Type::link : Type::file;
-  TRY(archive.add(ServerFile{path, type, static_cast<std::int32_t>(about.st_mode & kept_modes),
-                             owner ? owner->pw_name : "root", members ? members->gr_name : "root",
-                             as_bytes(*content)}));
+  TRY(visit(ServerFile{path, type, static_cast<std::int32_t>(about.st_mode & kept_modes),
+                       owner ? owner->pw_name : "root", members ? members->gr_name : "root", as_bytes(*content)}));
   if (type != Type::folder) return Ok{};
   const auto names = TAKE(content_of(root / path));
   for (const std::string& name : names)
-    if (path / name != Path(settings_folder) / worker::pause_file) TRY(add_tree(root, path / name, archive));
+    if (path / name != Path(settings_folder) / worker::pause_file) TRY(visit_tree(root, path / name, visit));
   return Ok{};
 }
 
@@ -93,13 +93,13 @@ bool is_successor(const std::string& newer, const std::string& older) {
 
 }  // namespace
 
-Result<std::vector<std::string>> add_server_files(const Path& root, ArchiveWriter& archive) {
+Result<std::vector<std::string>> visit_server_files(const Path& root, const VisitFile& visit) {
   std::vector<std::string> folders;
   for (const Path parent : {"etc", units_folder, "var/lib"}) {
     const auto names = TAKE(content_of(root / parent));
     for (const std::string& name : names) {
       if (!is_top_folder(parent / name)) continue;
-      if (const Status added = add_tree(root, parent / name, archive); !added)
+      if (const Status added = visit_tree(root, parent / name, visit); !added)
         return Error{Code::io, added.error().what + (::geteuid() == 0 ? "" : "; run the backup with sudo")};
       folders.push_back(parent / name);
     }
@@ -129,6 +129,27 @@ std::string ServerFiles::text(const std::string& path) const {
   return found != entries_.end() && found->second.file.type == Type::file ? found->second.content : "";
 }
 
+bool ServerFiles::covers(const std::string& path) const {
+  return std::ranges::any_of(folders_, [&](const std::string& folder) { return path.starts_with(folder + '/'); });
+}
+
+std::vector<std::string> ServerFiles::settings_files() const {
+  std::vector<std::string> paths;
+  for (const auto& [path, entry] : entries_)
+    if (path.ends_with(".toml") && entry.file.type == Type::file) paths.push_back(path);
+  return paths;
+}
+
+// A recovered server must not send its sites to servers that it lacks.
+std::vector<std::string> ServerFiles::lines_of_sites() const {
+  std::vector<std::string> lines = text::split(whole_lines(text(register_path)), '\n');
+  std::erase_if(lines, [](std::string_view line) {
+    text::take_until(line, ' ');
+    return line.empty() || line.starts_with("server ");
+  });
+  return lines;
+}
+
 // A backup that has ca.next was made just before the switch, so sites may have moved to it. edgelog-enrol makes its
 // other files fit ca.key.
 ServerFiles::Sites ServerFiles::keep_newest_ca(const std::string& present) {
@@ -145,18 +166,19 @@ ServerFiles::Sites ServerFiles::keep_newest_ca(const std::string& present) {
 }
 
 // The register is a set of lines, each with a checksum of its own (enrol/README.md).
-ServerFiles::Sites ServerFiles::merge_register(const Path& root) {
+ServerFiles::Sites ServerFiles::merge_register(const Path& root, const std::string& recorded) {
   const auto present = io::read_file(root / register_path), key = io::read_file(root / site_ca_key);
   Sites sites = keep_newest_ca(key ? *key : "");
-  sites.merged = sites.merged && present && !text(register_path).empty();
+  const std::string later = (sites.merged && present ? whole_lines(*present) : "") + recorded;
+  sites.merged = !later.empty() && !text(register_path).empty();
   if (!sites.merged) return sites;
   std::string& restored = entries_.at(register_path).content;
   restored = whole_lines(restored);
   const std::vector<std::string> known_lines = text::split(restored, '\n');
-  const std::set<std::string> known(known_lines.begin(), known_lines.end());
-  for (const std::string& line : text::split(whole_lines(*present), '\n')) {
+  std::set<std::string> known(known_lines.begin(), known_lines.end());
+  for (const std::string& line : text::split(later, '\n')) {
     const std::vector<std::string> words = text::split(line, ' ');
-    if (known.contains(line)) continue;
+    if (line.empty() || !known.insert(line).second) continue;
     restored += line + '\n';
     if (words.size() == 3 && words[1] == "revoke")
       sites.revoked_since.push_back(enrol::Form::parse(words[2]).text("name"));
@@ -164,10 +186,14 @@ ServerFiles::Sites ServerFiles::merge_register(const Path& root) {
   return sites;
 }
 
-void ServerFiles::pause_workers(const std::string& lines) {
-  const std::string path = Path(settings_folder) / worker::pause_file;
+void ServerFiles::add_setting_file(const std::string& name, std::string content) {
+  const std::string path = Path(settings_folder) / name;
   if (entries_.contains(settings_folder))
-    entries_[path] = {{path, Type::file, 0644, "root", "root", {}}, std::string(worker::pause_reason) + '\n' + lines};
+    entries_[path] = {{path, Type::file, 0644, "root", "root", {}}, std::move(content)};
+}
+
+void ServerFiles::pause_workers(const std::string& lines) {
+  add_setting_file(worker::pause_file, std::string(worker::pause_reason) + '\n' + lines);
 }
 
 Result<std::vector<std::string>> ServerFiles::stage(const Path& root) const {

@@ -9,9 +9,11 @@
 #include "cli/backup/erasure_records.h"
 #include "cli/backup/lake_backup.h"
 #include "cli/backup/restoration.h"
+#include "cli/backup/revocations.h"
 #include "cli/commands/backup_record.h"
 #include "cli/commands/commands.h"
 #include "cli/commands/recovery.h"
+#include "cli/commands/revoked.h"
 #include "common/config/quantity.h"
 #include "common/io/files.h"
 #include "ops/kafka/brokers.h"
@@ -69,6 +71,7 @@ class BackupRun {
         is_beside_log_(backup::are_on_one_disk(to.folder(), log_)) {}
 
   Status run(Call& call, backup::ArchiveWriter& archive, BackupOutcome& outcome) {
+    const bool has_older_files = joins_series() && !series_.last_good().empty();
     const Status written = write_file(archive);
     cut_.finish();
     note_file_beside_log(outcome);
@@ -76,6 +79,7 @@ class BackupRun {
     if (is_complete()) outcome.backups.newest_ms = heading_.at.value();
     const std::int64_t bytes = outcome.backups.bytes = backup::size_of(archive.path());
     save_erasures(call.cluster());
+    if (has_older_files) save_revocations(call.cluster());
     copy_lakes(bytes);
     if (!series_.deleted().empty()) text_ += deletions_text(" Deleted ") + ".";
     if (!failures_.empty()) call.exit_code = 1;
@@ -117,7 +121,8 @@ class BackupRun {
     if (joins_series() && !is_beside_log_) TRY(make_room(std::min(cut_.bytes(), backup::size_of(series_.last_good()))));
     archive.before_writing(std::bind_front(&BackupRun::make_room, this));
     TRY(archive.add(heading_));
-    const auto folders = TAKE(backup::add_server_files(root_, archive));
+    const auto folders =
+        TAKE(backup::visit_server_files(root_, [&](const backup::ServerFile& file) { return archive.add(file); }));
     TRY(cut_.copy(archive,
                   [&](const std::string& name) { progress_("Copying " + name, archive.log_bytes(), cut_.bytes()); }));
     choose_name(archive);
@@ -153,6 +158,14 @@ class BackupRun {
     if (saved) return;
     failures_.push_back("the log is saved, but not the erasures for older backups: " + saved.error().what);
     text_ += " A restore of an older backup may undo erasures: " + saved.error().what + ".";
+  }
+
+  void save_revocations(Cluster& cluster) {
+    if (backup::is_paused(root_)) return;
+    const Status saved = backup::save_revocations(cluster, root_, to_);
+    if (saved) return;
+    failures_.push_back("the log is saved, but not the revocations for older backups: " + saved.error().what);
+    text_ += " A recovery from an older backup may let removed users and sites in: " + saved.error().what + ".";
   }
 
   void copy_lakes(std::int64_t file_bytes) {
@@ -243,6 +256,7 @@ Status only_make_room(Call& call, const backup::Path& root, const Result<backup:
   TRY(to);
   TRY(call.await_cluster());
   const auto deleted = TAKE(make_room_for_log(root, *to, call.cluster()));
+  if (to->kind == backup::Destination::Kind::nightly_series) record_revocations(call.cluster(), root);
   if (call.words.empty()) call.words.push_back(to->target);
   return call.done(room_text(deleted), {{"deleted", std::ssize(deleted)}});
 }

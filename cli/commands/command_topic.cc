@@ -3,6 +3,7 @@
 #include <fmt/core.h>
 
 #include "cli/commands/consent.h"
+#include "cli/commands/wildcard_rights.h"
 #include "common/config/quantity.h"
 #include "common/uplink/commands.h"
 #include "common/uplink/names.h"
@@ -42,12 +43,13 @@ Status check_fit_for_commands(std::int64_t partitions, const SettingChanges& set
 }
 
 // Gateways forward nothing without the register of sites, which says who may take a site's commands.
-Status declare_with_register(Call& call, const std::string& topic, Duration wait) {
+Status declare_with_register(Call& call, const std::string& topic, Duration wait, const WildcardWriters& writers) {
   const auto all = TAKE(call.survey({.fleet = true, .losses = false}));
   if (!all.site_register) return Error{Code::io, "the record of the agents' sites cannot be read"};
   if (all.site_register->is_lost())
     return Error{Code::io, "the record of the agents' sites is lost; see `edgelog site rebuild --dry-run`"};
   TRY(store_sites(call.cluster(), *all.site_register));
+  TRY(writers.carry_out(call.cluster()));
   return declare_for_commands(call.cluster(), topic, wait);
 }
 
@@ -62,9 +64,12 @@ Status end_commands(Call& call, const std::string& name, bool declared) {
   Consequences consequences;
   consequences.warn(fmt::format(
       "Commands that still wait in {} reach no site and get no outcome, and sites may then write events to it.", name));
+  const auto writers = TAKE(WildcardWriters::letting_in(call.cluster(), name));
+  for (const std::string& sentence : writers.sentences()) consequences.tell(sentence);
   const auto agreed = consequences.agreed(call, name);
   if (!agreed || !*agreed) return agreed ? Status(Ok{}) : agreed.error();
   TRY(withdraw_declaration(call.cluster(), name));
+  TRY(writers.carry_out(call.cluster()));
   if (call.cluster().topic(name))
     TRY(change_settings(call.cluster(), name, {{ahead_setting, std::to_string(INT64_MAX)}}));
   return call.done("Topic " + name + " is no longer for commands");
@@ -75,12 +80,31 @@ Consequences consequences_of_declaring(Cluster& cluster, const std::string& name
   add_offsets(cluster, topics);
   Consequences consequences;
   const std::string sentence =
-      fmt::format("Sites can then write no events to {}, and whoever may write it can send commands.", name);
+      fmt::format("Sites can then write no events to {}, and whoever may write it by name can send commands.", name);
   if (const std::int64_t events = topics[0].sum(&Partition::events); events != 0)
     consequences.warn(fmt::format("{} None of its {} is carried out.", sentence, events_text(events, unknown)));
   else
     consequences.tell(sentence);
   return consequences;
+}
+
+void add_writers(Consequences& consequences, const WildcardWriters& writers) {
+  for (const std::string& sentence : writers.sentences())
+    writers.may_stop_a_service() ? consequences.warn(sentence) : consequences.tell(sentence);
+}
+
+// The topic's settings fit commands.
+Status declare_existing(Call& call, const std::string& name, Duration wait, bool is_declared) {
+  Consequences consequences = is_declared ? Consequences() : consequences_of_declaring(call.cluster(), name);
+  const auto writers = TAKE(WildcardWriters::shutting_out(call.cluster(), name));
+  add_writers(consequences, writers);
+  const auto agreed = consequences.agreed(call, name);
+  if (!agreed || !*agreed) return agreed ? Status(Ok{}) : agreed.error();
+  TRY(change_settings(call.cluster(), name, {{ahead_setting, ahead_limit()}}));
+  TRY(declare_with_register(call, name, wait, writers));
+  if (!consequences.asks(call))
+    for (const std::string& sentence : writers.sentences()) tell(printable(sentence));
+  return tell_declared(call, "Declared", wait);
 }
 
 }  // namespace
@@ -89,20 +113,22 @@ Status create_command_topic(Call& call, const NewTopic& wanted) {
   const auto wait = TAKE(wanted_wait(call));
   TRY(check_fit_for_commands(wanted.partitions, wanted.settings, wait));
   TRY(call.connect());
-  NewTopic topic = durable_topic(call.cluster(), wanted.name, wanted.replicas);
+  NewTopic topic = durable_topic(wanted.name, wanted.replicas);
   for (const auto& [name, value] : wanted.settings) topic.settings[name] = value;
   topic.settings["message.timestamp.type"] = "CreateTime";
   topic.settings[ahead_setting] = ahead_limit();
   const std::string remedy = fmt::format("`edgelog topic set {} --commands {}`", topic.name, call.text("commands"));
+  const auto writers = TAKE(WildcardWriters::shutting_out(call.cluster(), topic.name));
   const Status created = create_topic(call.cluster(), topic);
   if (!created && created.error().code != Code::exists) return created;
   if (!created && !wait_of_commands(call.cluster(), topic.name))
     return Error{Code::exists,
                  fmt::format("topic {} exists, and is not for commands; {} declares it", topic.name, remedy)};
   if (!created) return call.has("if-absent") ? call.done("Topic " + topic.name + " exists") : created;
-  if (const Status declared = declare_with_register(call, topic.name, wait); !declared)
+  if (const Status declared = declare_with_register(call, topic.name, wait, writers); !declared)
     return Error{Code::io, fmt::format("topic {} was created, but is not for commands yet: {}. Run {}", topic.name,
                                        declared.error().what, remedy)};
+  for (const std::string& sentence : writers.sentences()) tell(printable(sentence));
   return tell_declared(call, "Created", wait);
 }
 
@@ -123,12 +149,14 @@ Status set_commands(Call& call) {
   SettingChanges present;
   for (const TopicSetting& setting : settings) present[setting.name] = setting.value;
   TRY(check_fit_for_commands(std::ssize(topic.partitions), present, *wait));
-  const bool declared = declaration && holds(*declaration, call.cluster(), name);
-  const auto agreed = (declared ? Consequences() : consequences_of_declaring(call.cluster(), name)).agreed(call, name);
-  if (!agreed || !*agreed) return agreed ? Status(Ok{}) : agreed.error();
-  TRY(change_settings(call.cluster(), name, {{ahead_setting, ahead_limit()}}));
-  TRY(declare_with_register(call, name, *wait));
-  return tell_declared(call, "Declared", *wait);
+  return declare_existing(call, name, *wait, declaration && holds(*declaration, call.cluster(), name));
+}
+
+Status forget_command_topic(Cluster& cluster, const std::string& topic) {
+  TRY(withdraw_declaration(cluster, topic));
+  const auto writers = TAKE(WildcardWriters::letting_in(cluster, topic));
+  for (const std::string& sentence : writers.sentences()) tell(printable(sentence));
+  return writers.carry_out(cluster);
 }
 
 Status check_change_spares_commands(Cluster& cluster, const std::string& topic, std::int64_t partitions,

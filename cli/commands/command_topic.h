@@ -9,6 +9,8 @@ namespace edgelog::ops::cli {
 Status create_command_topic(Call& call, const NewTopic& wanted);
 // `topic set --commands`.
 Status set_commands(Call& call);
+// After the deletion of such a topic, whose name is then free for events.
+Status forget_command_topic(Cluster& cluster, const std::string& topic);
 // Fails if the change would lose commands or their order, or let one be handed over twice.
 Status check_change_spares_commands(Cluster& cluster, const std::string& topic, std::int64_t partitions,
                                     const SettingChanges& changes);

@@ -4,6 +4,7 @@
 
 #include <cstdlib>
 
+#include "cli/commands/revoked.h"
 #include "common/io/process.h"
 #include "common/text/strings.h"
 #include "ops/kafka/options.h"
@@ -171,6 +172,7 @@ void record_program(const Command& command, Call& call) {
   if (const Status connected = call.connect(); !connected) return warn_of_missing_entry(connected.error());
   const RecordedCommand& kind = *find_recorded(command);
   write_command_entries(kind, call, entries_of_call(kind, call), "finished");
+  if (kind.name == "agent revoke") record_revocations(call.cluster());
 }
 
 }  // namespace edgelog::ops::cli

@@ -186,6 +186,9 @@ Consequences consequences_of(const backup::RestoreOptions& options, const backup
   for (const backup::LakeRestore& each : restoration.lakes())
     each.replaces() ? all.warn(each.plan()) : all.tell(each.plan());
   add_lake_failures(all, restoration);
+  for (const std::string& line : restoration.access_lines()) all.tell(line);
+  if (const std::string problem = restoration.unread_revocations(); !problem.empty())
+    all.warn("Removed users and revoked sites come BACK, since their record cannot be read: " + problem);
   add_unread_erasures(all, restoration.unread_erasures());
   if (!options.file.empty()) add_newer_backup(all, options.file, restoration.file_heading());
   return all;

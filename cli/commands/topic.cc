@@ -14,7 +14,6 @@
 #include "common/text/strings.h"
 #include "common/uplink/names.h"
 #include "lake/reader/expiry.h"
-#include "ops/kafka/declarations.h"
 #include "ops/kafka/topics.h"
 
 namespace edgelog::ops::cli {
@@ -288,7 +287,7 @@ Status topic_delete(Call& call) {
   const WallMillis began = io::wall_now();
   const bool was_for_commands = wait_of_commands(call.cluster(), name).has_value();
   TRY(delete_topic(call.cluster(), name));
-  if (was_for_commands) TRY(withdraw_declaration(call.cluster(), name));
+  if (was_for_commands) TRY(forget_command_topic(call.cluster(), name));
   announce_if_erased(call.cluster(), name, began);
   return call.done("Deleted topic " + name + set_aside_text(call.cluster(), name, began) + next_sentences(of_lakes));
 }

@@ -5,6 +5,8 @@
 
 #include "cli/commands/call.h"
 #include "cli/commands/commands.h"
+#include "cli/commands/open_cluster.h"
+#include "cli/commands/revoked.h"
 #include "cli/commands/wildcard_rights.h"
 #include "cli/erase/rights.h"
 #include "cli/import/undo_rights.h"
@@ -205,6 +207,7 @@ Result<UserChange> prepare_change(Call& call, const Rights& wanted) {
   UserChange change = planned_change(*before, wanted, call.has("replace"));
   TRY(add_trail_denials(cluster, name, change));
   if (name != "*") protect_own_topics(wanted, rights_after(change), change);
+  if (name != "*") TRY(protect_command_topics(call, wanted, rights_after(change), change));
   if (name != "*" && cluster.topic(lake::erasures_topic)) erasing::keep_requests_private(change);
   const auto others = TAKE(protect_offers(cluster, name, wanted, change));
   if (!others.empty())
@@ -328,6 +331,7 @@ Status user_add(Call& call) {
   auto wanted = TAKE(wanted_rights(call));
   TRY(call.await_cluster());
   if (needs_undone_rights(call.cluster())) wanted.merge(importing::missing_undone_rights(wanted));
+  TRY(confirm_first_acls(call, wanted));
   auto prepared = TAKE(prepare_change(call, wanted));
   UserChange& change = prepared;
   const std::string scope = scope_text(rights_after(change));
@@ -339,6 +343,7 @@ Status user_add(Call& call) {
   if (!password) return password.error();
   change.password = *password;
   TRY(change_user(call.cluster(), name, change));
+  record_revocations(call.cluster());
   if (sets_password) warn_of_scram(name);
   warn_of_dead_letters(rights_after(change));
   TRY(print_outcome(call,
@@ -358,6 +363,7 @@ Status user_password(Call& call) {
   const bool given = !file.empty() && config::read_secret(file);
   const auto password = TAKE(choose_password(call));
   TRY(set_password(call.cluster(), call.words[0], password));
+  record_revocations(call.cluster());
   if (given)
     return call.done(fmt::format("Set the password of {} to the one in {}; for a random one, delete that file first",
                                  call.words[0], file));
@@ -371,6 +377,7 @@ Status user_remove(Call& call) {
                                  plural(std::ssize(user.rights), "ACL"))));
   if (!user.mechanisms.empty()) TRY(remove_password(call.cluster(), name));
   TRY(remove_rights(call.cluster(), name, user.rights));
+  record_revocations(call.cluster());
   TRY(await_user(call.cluster(), name, [](const User& now) { return now == User{}; }));
   return call.done("Removed user " + name);
 }

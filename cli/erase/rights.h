@@ -10,6 +10,8 @@ void keep_requests_private(UserChange& change);
 bool is_request_denial(const Right& right);
 // What a login lacks once there is an erasure: that rule, the right to read the places, and for a sink the requests.
 Rights rules_for_erasures(const Rights& rights, bool is_everybody);
+// Says whose rights prepare_logins() would change, since some may be other people's applications.
+Result<std::vector<std::string>> preview_logins(Cluster& cluster);
 // Gives each login those. It may be repeated.
 Status prepare_logins(Cluster& cluster);
 // The sinks' part of that.

@@ -13,7 +13,7 @@ namespace {
 
 Status ensure_command_log(Cluster& cluster, std::string_view name, const char* timestamps) {
   if (cluster.topic(name)) return Ok{};
-  NewTopic topic = durable_topic(cluster, std::string(name));
+  NewTopic topic = durable_topic(std::string(name));
   topic.settings["message.timestamp.type"] = timestamps;
   topic.settings["message.timestamp.after.max.ms"] = std::to_string(INT64_MAX);  // A site's clock may be wrong.
   const Status created = create_topic(cluster, topic);
@@ -101,18 +101,26 @@ bool holds(const fleet::Declaration& declaration, const Cluster& cluster, const 
   return commands && commands->id == declaration.topic_id && handovers && handovers->id == declaration.handovers_id;
 }
 
+Result<std::set<std::string>> command_topics(Cluster& cluster) {
+  std::set<std::string> topics;
+  if (!cluster.topic(fleet::handovers_topic)) return topics;
+  Follower follower(cluster, std::string(fleet::sites_topic));
+  const Reader::Visit take = [&](const EventView& record) {
+    const auto topic = fleet::declared_topic(record.key());
+    if (!topic) return true;
+    topics.erase(*topic);
+    const auto declaration = fleet::decode_declaration(record.value());
+    if (declaration && holds(*declaration, cluster, *topic)) topics.insert(*topic);
+    return true;
+  };
+  TRY(cluster.retrying([&] { return follower.read_on(take); }));
+  return topics;
+}
+
 // The retention covers the longest wait, and three weeks without any gateway.
-NewTopic durable_topic(const Cluster& cluster, std::string name, std::int16_t replicas) {
+NewTopic durable_topic(std::string name, std::int16_t replicas) {
   constexpr std::int64_t retention_ms = 30 * 86'400'000LL;
-  constexpr std::int16_t safe_replicas = 3;
-  if (replicas < 0 && std::ssize(cluster.brokers()) >= safe_replicas) replicas = safe_replicas;
-  NewTopic topic{std::move(name), 1, replicas, {{"cleanup.policy", "delete"}}};
-  topic.settings["retention.ms"] = std::to_string(retention_ms);
-  if (replicas >= safe_replicas)
-    topic.settings["min.insync.replicas"] = "2";
-  else
-    topic.settings["flush.messages"] = "1";
-  return topic;
+  return {std::move(name), 1, replicas, {{"cleanup.policy", "delete"}, {"retention.ms", std::to_string(retention_ms)}}};
 }
 
 Status declare_for_commands(Cluster& cluster, const std::string& topic, Duration wait) {

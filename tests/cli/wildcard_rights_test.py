@@ -1,5 +1,7 @@
 """A right to write all topics does not reach those that erase data, command sites or decide what a viewer sees."""
 
+import json
+
 from tests.support import harness
 from tests.support.estate import BASE, LOGS
 
@@ -59,3 +61,45 @@ class WildcardRights(harness.TestCase):
                 self.assertEqual('lacks the right' in said, name not in own, said)
         self.assertIn('lacks the right', self.log.edgelog('consume', 'edgelog.connect.erasures', user='queries', code=1))
         self.assertRegex(self.log.edgelog('user', 'list'), r'queries\t.*edgelog.workers, -\(internal\)')
+
+    def sends(self, *users: str) -> list[str]:
+        """Those who may write the topic `setpoints`."""
+        command = 'produce', 'setpoints', '--key', 'a/b', '--brokers', self.log.brokers, '--kafka-config'
+        return [user for user in users if self.call('edgelog', *command, self.log.config(user), stdin='{}\n').returncode == 0]
+
+    def test_no_wildcard_writes_a_topic_for_commands(self) -> None:
+        self.log.add_user('before', 'writer', '--topics', '*')
+        self.log.add_user('named', 'writer', '--topics', '*,setpoints')
+        self.log.edgelog('topic', 'create', 'setpoints', '--commands', '1h')
+        self.log.add_user('after', 'writer', '--topics', 'set*')
+        self.assertEqual(self.sends('before', 'named', 'after', 'admin'), ['named', 'admin'])
+        self.log.add_user('after', 'writer', '--topics', 'setpoints')
+        self.assertEqual(self.sends('before', 'after'), ['after'])
+        self.log.edgelog('topic', 'set', 'setpoints', '--commands', 'off', '--yes')
+        self.assertEqual(self.sends('before'), ['before'])
+        self.assertRegex(
+            self.log.edgelog('topic', 'set', 'setpoints', '--commands', '1h', code=2), 'setpoints: before\\. .*--yes'
+        )
+        self.log.edgelog('topic', 'set', 'setpoints', '--commands', '1h', '--yes')
+        self.assertEqual(self.sends('before'), [])
+        self.log.edgelog('topic', 'delete', 'setpoints', '--yes')
+        self.assertNotIn('setpoints', self.log.edgelog('user', 'describe', 'before'))
+
+    def test_a_running_query_keeps_its_topic_by_name(self) -> None:
+        role = 'streams', '--topics', '*', '--outputs', '*'
+        self.log.add_user('queries', *role)
+        self.log.edgelog('topic', 'create', 'edgelog.workers', '--compact', '--if-absent')
+        announcement = {'v': 1, 'watched': True, 'queries': [{'name': 'setback', 'state': 'running', 'output': 'setpoints'}]}
+        self.log.edgelog('produce', 'edgelog.workers', '--key', 'streams/log1', lines=f'{json.dumps(announcement)}\n')
+        for topic in ('setpoints', 'lights'):
+            self.log.edgelog('topic', 'create', topic, '--commands', '1h')
+        self.log.add_user('joined', *role)
+        self.assertEqual(self.sends('queries', 'joined'), ['queries', 'joined'])
+        self.log.edgelog('produce', 'lights', '--key', 'a/b', user='queries', lines='{}\n', code=1)
+
+    def test_a_subscription_by_pattern_does_not_find_the_requests_to_erase(self) -> None:
+        self.log.edgelog('topic', 'create', 'edgelog.connect.erasures', '--compact')
+        for user, role, sees_them in ('archiver', 'reader', False), ('console', 'console', True):
+            self.log.add_user(user, role, '--topics', '*')
+            topics = self.log.edgelog('topic', 'list', '--show', 'all', '--names', user=user).split()
+            self.assertEqual(('events' in topics, 'edgelog.connect.erasures' in topics), (True, sees_them))

@@ -152,6 +152,15 @@ class Everything:
         write(server, '/var/new.password', NEW_PASSWORD)
         server.run('edgelog user remove leaver --yes; edgelog user password visitor --password-file /var/new.password')
 
+    def add_second_people(self, server: InstalledServer) -> None:
+        """revoke_again() follows the last backup of this machine."""
+        server.run("edgelog user add leaver --role viewer --sites north --topics '*' --password-file /tmp/password")
+        server.run('edgelog user password visitor --password-file /tmp/password; edgelog agent invite stolen')
+
+    def revoke_again(self, server: InstalledServer) -> None:
+        self.revoke(server)
+        server.run('edgelog agent revoke stolen')
+
     def admitted(self, server: InstalledServer) -> list[tuple[str, str]]:
         logins = ('visitor', NEW_PASSWORD), ('visitor', PASSWORD), ('leaver', PASSWORD)
         return [login for login in logins if not server.attempt(f'curl -fs -u {":".join(login)} 127.0.0.1:8090/api/v1/sites')[1]]

@@ -162,9 +162,16 @@ class WholeServer(harness.TestCase):
         self.assertEqual([name for name in (*ASKED.values(), *expected) if not expected[name]], [])
         self.check('a restore on the same machine', first, expected)
 
+        self.everything.add_second_people(first)
+        expected = self.everything.answers(first)
         first.run('edgelog backup')
+        self.everything.revoke_again(first)
         first = first.replacement(self, {'/var/backups/nightly': '/var/copy', '/var/keys': '/var/keys'})
         first.run(f'edgelog setup {first.host} --from /var/copy --identity /var/keys/backup.key --yes')
+        self.assertEqual(self.everything.admitted(first), [])
+        self.assertRegex(first.run('edgelog agent enrolled'), r'stolen\s+revoked')
+        write(first, '/var/new.password', NEW_PASSWORD)
+        first.run('edgelog user password visitor --password-file /var/new.password')
         self.check('the recovery', first, expected)
 
         servers = [first, InstalledServer(self), InstalledServer(self)]

@@ -18,6 +18,10 @@ def snapshot(folder):
     return {path: path.read_bytes() for path in folder.rglob('*') if path.is_file()}
 
 
+def backups_in(series):
+    return {path for path in series.iterdir() if not path.name.endswith('-revocations')}
+
+
 class Backup(harness.TestCase):
     def setUp(self):
         super().setUp()
@@ -164,6 +168,91 @@ class Backup(harness.TestCase):
             *others, token = (path.read_text() for path in files.values())
             self.assertEqual(others, ['new\n', 'new\n', 'old\n'])
             self.assertNotEqual(token, 'old\n')
+
+    def settings_with_login(self, name, user, password):
+        etc = self.root / 'etc/edgelog'
+        write_text(etc / f'{name}/kafka.password', password)
+        login = f'"sasl.username" = "{user}"\n"sasl.password_file" = "/etc/edgelog/{name}/kafka.password"\n'
+        return write_text(etc / f'{name}.toml', f'[kafka]\n{login}')
+
+    def test_files_count_by_their_contents_and_each_login_is_checked_beforehand(self):
+        etc = self.root / 'etc/edgelog'
+        for name in ('watch', 'gateway', 'console'):
+            self.set_user('add', f'{name}-1', f'first of {name}', '--role', 'reader', '--topics', 'doors')
+            self.settings_with_login(name, f'{name}-1', f'first of {name}')
+        prepared = write_text(self.folder / 'prepared', 'second of watch')
+        os.utime(prepared, (1000, 1000))
+        self.back_up()
+        prepared.rename(etc / 'watch/kafka.password')
+        self.set_user('password', 'watch-1', 'second of watch')
+        self.set_user('add', 'gateway-2', 'second of gateway', '--role', 'reader', '--topics', 'doors')
+        gateway = self.settings_with_login('gateway', 'gateway-2', 'second of gateway').read_text()
+        for user in ('gateway-1', 'console-1'):
+            self.edgelog('user', 'remove', user, '--yes')
+        plan = self.restore('--dry-run')
+        self.assertRegex(plan, r'Users: gateway-2, watch-1\.')
+        self.assertRegex(
+            plan, r'2 of 3 work.\n.*present user: /etc/edgelog/gateway.toml\n.*CANNOT.*: /etc/edgelog/console.toml\n'
+        )
+        self.restore_and_start(self.file)
+        self.assertEqual((etc / 'gateway.toml').read_text(), gateway)
+        for name, user in ('watch', 'watch-1'), ('gateway', 'gateway-2'):
+            self.assertTrue(self.logs_in(user, (etc / name / 'kafka.password').read_text()))
+
+    def test_a_new_machine_gets_nothing_that_was_revoked_after_the_backup(self):
+        etc, enrol, nightly = self.root / 'etc/edgelog', self.root / 'var/lib/edgelog-enrol', self.folder / 'nightly'
+        enrol.parent.mkdir(parents=True)
+        nightly.mkdir()
+        self.call('edgelog-enrol', 'init', 'localhost', '--dir', enrol, '--mosquitto-dir', enrol.parent / 'edgelog-mosquitto')
+        self.assertEqual(self.call('edgelog-enrol', 'invite', 'ams', '--dir', enrol).returncode, 0)
+        write_text(etc / 'backup.toml', f'folder = "{nightly}"\n')
+        write_text(etc / 'console.toml', 'token_file = "state.token"\nevents_token_file = "events.token"\n')
+        names = 'state.token', 'events.token', 'mail.password', 'catalog.tokens'
+        secrets = [write_text(etc / name, f'old {name}\n' + 'kept\n' * name.endswith('s')) for name in names]
+        for user in ('left', 'changed', 'narrowed', 'stays'):
+            self.set_user('add', user, 'the first password', '--role', 'reader', '--topics', 'doors')
+        self.edgelog('backup', '--root', self.root)
+        (self.file,) = nightly.iterdir()
+
+        self.edgelog('user', 'add', 'narrowed', '--role', 'reader', '--topics', 'lifts', '--replace')
+        self.set_user('password', 'changed', 'the second password')
+        self.edgelog('user', 'remove', 'left', '--yes')
+        self.assertIn('still removed: left\n', self.edgelog('restore', self.file, '--root', self.folder / 'spare', '--dry-run'))
+        self.assertEqual(self.call('edgelog-enrol', 'revoke', 'ams', '--dir', enrol).returncode, 0)
+        sites = self.call('edgelog-enrol', 'list', '--dir', enrol).stdout
+        write_text(etc / 'console.toml', 'token_file = "state.token"\n')
+        write_text(etc / 'mail.password', 'the second password\n')
+        write_text(etc / 'catalog.tokens', 'kept\n')
+        self.edgelog('backup', '--make-room', '--root', self.root)  # as the timer does
+        (record,) = nightly.glob('*-revocations')
+        self.assertNotIn(b'password', record.read_bytes())
+
+        self.broker.stop()
+        self.root.rename(self.folder / 'lost')
+        self.assertRegex(
+            self.restore(), r'(?s)WITHOUT a password.*: changed\n.*were kept: ams.*BACK.*: /etc/edgelog/mail.password\n'
+        )
+        self.start_broker()
+        admitted = [user for user in ('left', 'changed', 'narrowed', 'stays') if self.logs_in(user, 'the first password')]
+        self.assertEqual(admitted, ['narrowed', 'stays'])
+        self.assertRegex(self.edgelog('user', 'list'), r'changed\tno\tdoors\t.*\nnarrowed\tyes\tlifts\t.*\nstays\tyes\tdoors\t')
+        self.assertEqual(self.call('edgelog-enrol', 'list', '--dir', enrol).stdout, sites)
+        state, events, _, catalog = (path.read_text() for path in secrets)
+        self.assertEqual((state, catalog), ('old state.token\n', 'kept\n'))
+        self.assertRegex(events, r'^[0-9a-f]{48}\n$')
+
+        record.write_text('damaged')
+        self.assertIn('come BACK', self.edgelog('restore', self.file, '--root', self.folder / 'spare', code=2))
+
+    def test_a_key_that_age_would_leave_out_stops_the_backup(self):
+        keys = self.folder / 'admins'
+        fit = 'age1ql3z7hjy54pw3hyww5ayyfg7zqgvc7w3j2elw8zmrj2kg5sfn9aqmcac8p'
+        unfit = 'ssh-dss AAAAB3NzaC1kc3M='
+        keys.write_text(f'{fit}\n{unfit}\n')
+        self.assertRegex(
+            self.edgelog('backup', self.file, '--root', self.root, '--encrypt-to', keys, code=2), 'ssh-dss.*Take that key'
+        )
+        self.assertFalse(self.file.exists())
 
     def test_a_later_move_stays_and_its_new_site_does_not_get_the_labels_of_the_old_one(self):
         self.edgelog('topic', 'create', 'edgelog.sites', '--compact', '--if-absent')
@@ -329,8 +418,8 @@ class Backup(harness.TestCase):
         self.edgelog('backup', '--root', self.root, '--encrypt-to', 'age1wrong', code=1)
         self.assertEqual(set(series.iterdir()), {older, newer, *foreign})
         self.assertIn(f'Deleted {older.name}.', self.edgelog('backup', '--root', self.root))
-        (self.file,) = set(series.iterdir()) - {newer, *foreign}
-        self.assertEqual(len(list(series.iterdir())), 4)
+        (self.file,) = backups_in(series) - {newer, *foreign}
+        self.assertEqual(len(backups_in(series)), 4)
         self.assertRegex(self.restore('--dry-run'), 'doors +5 +5')
         settings.write_text(settings.read_text() + 'encrypt = ["age1"]\n')
         self.assertIn('encrypt', self.edgelog('backup', '--root', self.root, code=2))
@@ -350,7 +439,7 @@ class Backup(harness.TestCase):
         for written, kept in (1000, {true, incomplete}), (3000, {true}):
             os.utime(write_text(future, 'x'), (written, written))
             os.unlink(self.edgelog('backup', series, '--keep', 2, '--root', self.root).partition(': ')[0])
-            self.assertEqual(set(series.iterdir()), kept)
+            self.assertEqual(backups_in(series), kept)
 
     def test_a_failed_or_overdue_backup_is_an_alert(self):
         self.assertIn('Backup    none recorded', self.status())
