@@ -8,6 +8,7 @@ revoked, and revoked.txt is openssl's database of that.
 import ipaddress
 import os
 import re
+import secrets
 import subprocess
 from pathlib import Path
 
@@ -127,37 +128,33 @@ def alternative_name(name: str) -> str:
 
 
 def _issue(folder: Path, file: str, common_name: str, *, usage: str, names: list[str], days: int) -> None:
-    certificate, key, request = (folder / f'{file}.{end}' for end in ('pem', 'key', 'csr'))
+    extensions = f'extendedKeyUsage={usage}\n' + (f'subjectAltName={",".join(names)}\n' if names else '')
+    certificate = folder / f'{file}.pem'
+    # With the same serial number, revoking the new certificate also revokes the old one.
+    serial = (
+        _openssl('x509', '-in', certificate, '-noout', '-serial').strip().removeprefix('serial=') if certificate.exists() else ''
+    )
+    _store(certificate, _signed(folder, file, common_name, extensions, days=days, serial=serial))
+
+
+def _signed(
+    folder: Path, file: str, common_name: str, extensions: str, *, days: int, issuer: str = 'ca', serial: str = ''
+) -> str:
+    """A certificate for FILE.key. With itself as the issuer, it is a CA's own."""
+    key, request, settings = (folder / f'{file}.{end}' for end in ('key', 'csr', 'ext'))
     if not key.exists():
         _new_key(key)
-    extensions = folder / f'{file}.ext'
-    extensions.write_text(f'extendedKeyUsage={usage}\n' + (f'subjectAltName={",".join(names)}\n' if names else ''))
-    serial = ['-CAcreateserial']
-    if certificate.exists():  # with the same serial number, revoking the new certificate also revokes the old one
-        serial = ['-set_serial', '0x' + _openssl('x509', '-in', certificate, '-noout', '-serial').strip().removeprefix('serial=')]
+    settings.write_text(extensions)
+    signer: list[str | Path] = ['-signkey', key]
+    if issuer != file:
+        signer = ['-CA', folder / f'{issuer}.pem', '-CAkey', folder / f'{issuer}.key']
+    signer += ['-set_serial', f'0x{serial or secrets.token_hex(16)}']
     try:
         _openssl('req', '-new', '-key', key, '-subj', f'/CN={common_name}', '-out', request)
-        _store(
-            certificate,
-            _openssl(
-                'x509',
-                '-req',
-                '-in',
-                request,
-                '-CA',
-                folder / 'ca.pem',
-                '-CAkey',
-                folder / 'ca.key',
-                *serial,
-                '-days',
-                str(days),
-                '-extfile',
-                extensions,
-            ),
-        )
+        return _openssl('x509', '-req', '-in', request, *signer, '-days', str(days), '-extfile', settings)
     finally:
         request.unlink(missing_ok=True)
-        extensions.unlink(missing_ok=True)
+        settings.unlink(missing_ok=True)
 
 
 def _names_in(certificate: Path) -> list[str]:
@@ -183,21 +180,68 @@ def make_server(folder: Path, hosts: list[str], days: int = DAYS) -> Path:
     return certificate
 
 
+def _constraints(names: list[str]) -> str:
+    """A kind of name that has no permitted entry would be unlimited."""
+    rules = []
+    for kind, _, name in (name.partition(':') for name in names):
+        mask = f'/{ipaddress.ip_network(name).netmask}' if kind == 'IP' else ''
+        rules.append(f'permitted;{kind}:{name.removeprefix("*.")}{mask}')
+    if not any(name.startswith('DNS:') for name in names):
+        rules.append('permitted;DNS:invalid')
+    if not any(name.startswith('IP:') for name in names):
+        rules += ['excluded;IP:0.0.0.0/0.0.0.0', 'excluded;IP:::/::']
+    return ','.join(rules)
+
+
+def _signed_console_ca(folder: Path, names: list[str], issuer: str) -> str:
+    extensions = (
+        'basicConstraints=critical,CA:TRUE,pathlen:0\nkeyUsage=critical,keyCertSign\nextendedKeyUsage=serverAuth\n'
+        f'subjectKeyIdentifier=hash\nsubjectAltName={",".join(names)}\nnameConstraints=critical,{_constraints(names)}\n'
+    )
+    title = f'edgelog console CA for {names[0].partition(":")[2]}'[:64]
+    return _signed(folder, 'console-ca', title, extensions, days=CA_DAYS, issuer=issuer)
+
+
+def _public_first(names: list[str]) -> list[str]:
+    return sorted(names, key=lambda name: name in ('DNS:localhost', 'IP:127.0.0.1', 'IP:::1'))
+
+
+def discard_console_ca(folder: Path) -> None:
+    """The next make_console() makes another, with new keys."""
+    (folder / 'console-ca.pem').unlink(missing_ok=True)
+
+
+def names_beyond_console_ca(folder: Path) -> list[str]:
+    """The names that the server has got since that CA was made."""
+    authority, names = folder / 'console-ca.pem', _names_in(folder / 'server.pem')
+    vouched = _names_in(authority) if authority.exists() else names
+    return [name.partition(':')[2] for name in names if name not in vouched]
+
+
 def make_console(folder: Path) -> Path:
-    """A certificate for browsers, with the names of the server's. After a change of the CA it gets a new key too."""
-    certificate, names = folder / 'console.pem', _names_in(folder / 'server.pem')
+    """A certificate for browsers. Its CA, console-ca.pem, can vouch only for the names that the server had at first.
 
-    def verifies(*flags: str) -> bool:
-        command = ['openssl', 'verify', *flags, '-no-CApath', '-CAfile', str(folder / 'ca.pem'), str(certificate)]
-        return subprocess.run(command, capture_output=True, check=False).returncode == 0
+    The file also has that CA as certified by ca.pem, so a browser may trust either of them.
+    """
+    certificate, authority = folder / 'console.pem', folder / 'console-ca.pem'
+    if not authority.exists() or not (folder / 'console-ca.key').exists():
+        discard_console_ca(folder)
+        _new_key(folder / 'console-ca.key')
+        _store(authority, _signed_console_ca(folder, _public_first(_names_in(folder / 'server.pem')), 'console-ca'))
+    names = _names_in(authority)
 
-    if not verifies('-no_check_time'):
+    def verifies(trusted: Path, *flags: str) -> bool:
+        chain = '-no-CApath', '-CAfile', str(trusted), '-untrusted', str(certificate), str(certificate)
+        return subprocess.run(['openssl', 'verify', *flags, *chain], capture_output=True, check=False).returncode == 0
+
+    if not verifies(authority, '-no_check_time') or not verifies(folder / 'ca.pem', '-no_check_time'):
         _new_key(folder / 'console.key')
     # One that was issued while the clock was ahead is not valid yet.
-    elif verifies() and _is_good(certificate) and _names_in(certificate) == names:
+    elif verifies(folder / 'ca.pem') and _is_good(certificate):
         return certificate
-    certificate.unlink(missing_ok=True)  # Firefox refuses a second certificate with the same serial number.
-    _issue(folder, 'console', 'edgelog console', usage='serverAuth', names=names, days=CONSOLE_DAYS)
+    extensions = f'extendedKeyUsage=serverAuth\nsubjectAltName={",".join(names)}\n'
+    own = _signed(folder, 'console', 'edgelog console', extensions, days=CONSOLE_DAYS, issuer='console-ca')
+    _store(certificate, own + _signed_console_ca(folder, names, 'ca'))
     return certificate
 
 

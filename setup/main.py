@@ -15,7 +15,7 @@ examples:
   sudo edgelog setup log1.example.org --bucket s3://acme/log --bucket-region eu-central-1 --bucket-credentials keys.txt
   sudo edgelog setup log1.example.org --add log2.example.org,log3.example.org
   sudo edgelog setup log2.example.org --join CODE
-  sudo edgelog setup log1.example.org --renew-secrets all
+  sudo edgelog setup log1.example.org --renew-secrets
 """
 
 import argparse
@@ -35,6 +35,7 @@ import default_lake
 import inherited
 import lake
 import machine
+import narrowing
 import recovery
 import renewal
 import runit
@@ -104,8 +105,14 @@ def arguments() -> argparse.Namespace:
     bucket.add_arguments(parser)
     renewal.add_arguments(parser)
     recovery.add_arguments(parser)
+    parser.add_argument(
+        '--yes', action='store_true', help='do not ask before --renew-secrets, or whether the old server has stopped'
+    )
     refuse_unknown_flags(parser)
-    return parser.parse_args()
+    args = parser.parse_args()
+    if args.yes and args.source is None and not args.renew_secrets:
+        parser.error('--yes is for --from and --renew-secrets')
+    return args
 
 
 def check_services() -> None:
@@ -223,6 +230,7 @@ def report(place: Place) -> None:
     if has_token or console.get('logins'):
         token = f'; its token: sudo cat {ETC}/console/events.token' if has_token else ''
         print(f'  Console       http://{texts.ADMINS["console"]}/{token}')
+    console_certificate.report()
     if console.get('logins'):
         print("                For a person: sudo edgelog user add NAME --role viewer --sites 'ams-*' --topics climate")
     if has_token and console.get('logins'):
@@ -257,7 +265,7 @@ def setup(args: argparse.Namespace) -> None:
         )
     wanted = with_servers(place, args.add) if args.add else place
     server.make_directories()
-    renewal.begin(place, args.renew_secrets, args.join)
+    renewal.begin(place, args.renew_secrets, args.join, has_agreed=args.yes)
     is_new = server.has_own_broker() and not server.BROKER.exists()
     default_lake.plan(args, is_new=is_new)
     has_new_backups = backups.configure(args.backup, is_new_server=is_new and not args.join)
@@ -273,6 +281,8 @@ def setup(args: argparse.Namespace) -> None:
     lake.replace_if_lost(place)
     lake.make_lake(wanted, args.lake)
     workers.start()
+    if server.has_our_logins():
+        narrowing.narrow(place)
     backups.start(has_changed=has_new_backups or args.source is not None)
     if wanted != place:
         say('Restarting the broker as the first of a cluster')

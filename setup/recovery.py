@@ -31,7 +31,6 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
         'To choose another backup, name its file',
     )
     group.add_argument('--identity', metavar='FILE', help='with --from: the private key of an encrypted backup')
-    group.add_argument('--yes', action='store_true', help='with --from: the old server has stopped, so do not ask')
 
 
 def newest_backup(folder: Path, now: datetime) -> Path:
@@ -128,8 +127,8 @@ def check_workers(host: str) -> None:
 def begin(args: argparse.Namespace) -> None:
     """Afterwards the machine has the old server's files. A setup without --from ends any recovery."""
     if args.source is None:
-        if args.identity or args.yes:
-            raise SetupError('--identity and --yes are for a recovery: add --from FOLDER.')
+        if args.identity:
+            raise SetupError('--identity is for a recovery: add --from FOLDER.')
         if PROGRESS.exists() and not server.BROKER.exists():
             say('Warning: the recovery has restored no settings, so this becomes a new, empty server.')
         end()

@@ -225,10 +225,9 @@ def make_client(place: Place) -> None:
     create(CLIENT, texts.client(place, logins.kafka_table(KAFKA_CA, 'admin', password)), 'edgelog-admin')
 
 
-def is_earlier_watcher(user: str) -> bool:
+def is_earlier_watcher(user: dict[str, Any]) -> bool:
     """Until 0.9, the watcher did not write the topic from which readers learn of replaced meters."""
-    rights = json.loads(run('edgelog', 'user', 'describe', user, '--json', '--timeout', '2m'))['rights']
-    return not any((right['name'], right['operation']) == ('edgelog.undone', 'Write') for right in rights)
+    return not any((right['name'], right['operation']) == ('edgelog.undone', 'Write') for right in user['rights'])
 
 
 def make_login(place: Place, name: str) -> str:
@@ -236,12 +235,19 @@ def make_login(place: Place, name: str) -> str:
     user, password = f'{name}-{place.node}', ETC / name / 'kafka.password'
     table: str = logins.kafka_table(KAFKA_CA, user, password)
     done = ETC / name / 'kafka.toml'  # afterwards the user's rights are the operator's business
-    if not done.exists() or user not in run('edgelog', 'user', 'list', '--names', '--timeout', '2m').split():
+    listed = run('edgelog', 'user', 'list', '--json', '--timeout', '2m').splitlines() if done.exists() else []
+    known = next((one for one in map(json.loads, listed) if one['name'] == user), None)
+    if done.exists() and password.exists() and not (known and known['has_password']):
+        Service(name).stop()  # The password in its file may have been revoked.
+        machine.edit(password, logins.new_secret())
+    if not known:
         create_private(password, logins.new_secret())
         run('edgelog', *logins.add_user(user, logins.ROLES[name], password, brokers=','.join(place.brokers()), admin=CLIENT))
         create_private(done, table)
-    elif name == 'watch' and is_earlier_watcher(user):
+    elif name == 'watch' and is_earlier_watcher(known):
         run('edgelog', *logins.add_user(user, ('--role', 'watch'), password, brokers=','.join(place.brokers()), admin=CLIENT))
+    elif password.exists() and not known['has_password']:
+        run('edgelog', 'user', 'password', user, '--password-file', password, '--timeout', '2m')
     return table
 
 

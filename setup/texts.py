@@ -8,6 +8,7 @@ from logins import toml
 
 ETC = Path('/etc/edgelog')
 KAFKA_CA = ETC / 'kafka-ca.pem'
+CONSOLE_CA = ETC / 'console-ca.pem'
 ADMIN_PASSWORD = ETC / 'broker/admin.password'
 CLUSTER_SECRET = ETC / 'broker/cluster.secret'
 KAFKA_PORT, CLUSTER_PORT = 9093, 9094

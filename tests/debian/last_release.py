@@ -85,9 +85,10 @@ def install_release(server: System, site: System, packages: list[Path]) -> Traff
 def settings_of(system: System) -> set[str]:
     """Each file's hash, without the list of workers that setup has written and now removes.
 
-    A CA's serial number is no setting: setup issues the console's certificate."""
+    The console's certificate and key are no settings, nor is a CA's serial number: setup issues that certificate."""
     hashed = 'echo "$0 $(sed "/^workers = .*kept up to date by/d" "$0" | sha256sum)"'
-    return set(system.type(f"sudo find /etc/edgelog -type f ! -name ca.srl -exec sh -c '{hashed}' {{}} ';'").splitlines())
+    issued = '! -name ca.srl ! -name console.pem ! -name console.key'
+    return set(system.type(f"sudo find /etc/edgelog -type f {issued} -exec sh -c '{hashed}' {{}} ';'").splitlines())
 
 
 class Installation:

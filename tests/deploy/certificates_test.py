@@ -5,6 +5,7 @@ import subprocess
 from unittest import mock
 
 import certificates
+import console_certificate
 import machine
 import main
 import server
@@ -29,7 +30,7 @@ class PowerCut(harness.TestCase):
 
 
 class Console(harness.TestCase):
-    def test_it_meets_apples_rules_and_follows_its_age_the_names_and_the_ca(self):
+    def test_it_meets_apples_rules_and_follows_its_age_and_the_ca(self):
         certificates.make_ca(self.folder)
         certificates.make_server(self.folder, ['log.example.org'])
 
@@ -46,12 +47,42 @@ class Console(harness.TestCase):
         self.assertEqual((renewed[0] == expiring, renewed[1], made()), (False, key, renewed))
         self.assertIn('will expire', shown('-checkend', str(398 * 86_400)))
         self.assertRegex(shown('-text'), '(?s)SHA256.*TLS Web Server Authentication.*DNS:log.example.org')
-        certificates.make_server(self.folder, ['192.0.2.7'])
-        self.assertEqual(made()[1], key)
-        self.assertIn('192.0.2.7', shown('-text'))
         (self.folder / 'ca.pem').unlink()
         certificates.make_ca(self.folder)
         self.assertNotEqual(made()[1], key)
+
+    def is_trusted(self, authority, certificate, *flags):
+        chain = '-CAfile', self.folder / authority, '-untrusted', self.folder / 'console.pem', self.folder / certificate
+        command = ['openssl', 'verify', '-no-CApath', '-purpose', 'sslserver', *flags, *chain]
+        return subprocess.run(command, capture_output=True, check=False).returncode == 0
+
+    def test_its_ca_vouches_only_for_the_servers_names(self):
+        certificates.make_ca(self.folder)
+        others = 'DNS:bank.example', 'DNS:example.org', 'IP:192.0.2.8', 'IP:2001:db8::8'
+        for hosts in ['log.example.org'], ['192.0.2.7'], ['localhost', '::1', 'log.example.org', '192.0.2.7']:
+            (self.folder / 'server.pem').unlink(missing_ok=True)
+            certificates.make_server(self.folder, hosts)
+            certificates.discard_console_ca(self.folder)
+            certificates.make_console(self.folder)
+            self.assertTrue(self.is_trusted('console-ca.pem', 'console.pem'))
+            for name in (*others, certificates.alternative_name(hosts[0])):
+                signed = certificates._signed(self.folder, 'other', 'x y', f'subjectAltName={name}', days=1, issuer='console-ca')
+                (self.folder / 'other.pem').write_text(signed)
+                self.assertEqual(self.is_trusted('console-ca.pem', 'other.pem'), name not in others, (hosts, name))
+
+    def test_phones_keep_working_whichever_ca_they_trust_and_whatever_name_the_server_gets(self):
+        certificates.make_ca(self.folder)
+        certificates.make_server(self.folder, ['log.example.org'])
+        for end in 'pem', 'key':  # Up to 0.10, the broker's CA signed it.
+            (self.folder / f'console.{end}').write_text((self.folder / f'server.{end}').read_text())
+        certificates.make_console(self.folder)
+        (self.folder / 'phone.pem').write_text((self.folder / 'console-ca.pem').read_text())
+        certificates.make_server(self.folder, ['192.0.2.7'])
+        (self.folder / 'console.pem').unlink()
+        certificates.make_console(self.folder)
+        for authority in 'ca.pem', 'phone.pem':
+            self.assertTrue(self.is_trusted(authority, 'console.pem', '-verify_hostname', 'log.example.org'), authority)
+        self.assertEqual(certificates.names_beyond_console_ca(self.folder), ['192.0.2.7'])
 
     def test_one_that_was_issued_while_the_clock_was_ahead_is_replaced(self):
         authority = Authority(self.folder)
@@ -59,11 +90,12 @@ class Console(harness.TestCase):
         certificate = certificates.make_console(self.folder)
         authority.request('console', '-addext', 'subjectAltName=DNS:localhost', '-out', 'console.csr')
         dates = '-startdate', '20980101000000Z', '-enddate', '20990101000000Z'
-        signing = '-config', 'signing.cnf', '-cert', 'ca.pem', '-keyfile', 'ca.key'
+        signing = '-config', 'signing.cnf', '-cert', 'console-ca.pem', '-keyfile', 'console-ca.key'
+        chain = certificate.read_text().partition('END CERTIFICATE-----\n')[2]
         authority.openssl('ca', '-batch', '-notext', *signing, *dates, '-in', 'console.csr', '-out', certificate)
+        certificate.write_text(certificate.read_text() + chain)
         certificates.make_console(self.folder)
-        verified = subprocess.run(['openssl', 'verify', '-CAfile', authority.file, certificate], capture_output=True, check=False)
-        self.assertEqual(verified.returncode, 0, verified.stderr)
+        self.assertTrue(self.is_trusted(authority.file, certificate))
 
     def test_the_timer_renews_it_although_a_service_is_masked(self):
         ca, handed_out = self.folder / 'ca', self.folder / 'console/console.pem'
@@ -73,9 +105,10 @@ class Console(harness.TestCase):
         certificates.make_server(ca, ['log.example.org'])
         with (
             mock.patch.multiple(server, CA=ca, ETC=self.folder),
+            mock.patch.multiple(console_certificate, ETC=self.folder, CONSOLE_CA=self.folder / 'console-ca.pem'),
             mock.patch.object(main, 'LOCK', self.folder / 'lock'),
             mock.patch.object(machine.Service, 'show', return_value='masked'),
-            mock.patch.object(machine, 'replace', lambda path, text, _: path.write_text(text)),
+            mock.patch.object(machine, 'replace', lambda path, text, *_, **__: path.write_text(text)),
             mock.patch.multiple(os, geteuid=lambda: 0, umask=mock.DEFAULT),
             mock.patch('sys.argv', ['setup', '--renew-console-certificate']),
         ):

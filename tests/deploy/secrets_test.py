@@ -2,11 +2,15 @@
 
 import concurrent.futures
 import re
+import ssl
 
 import pytest
 from procs import wait_until
 
-from tests.deploy.installed_server import InstalledServer, make_network
+from tests.compat.raw import Connection
+from tests.compat.rights import DENY, LITERAL, OPERATIONS, RESOURCES
+from tests.deploy.everything import OUTSIDE
+from tests.deploy.installed_server import InstalledServer, ip, make_network
 from tests.support import harness
 
 pytestmark = pytest.mark.full
@@ -34,6 +38,20 @@ def is_trusted(authority):
     return f'openssl verify -no-CApath -no-CAstore -CAfile {authority} ${{SECRET%.*}}.pem'
 
 
+def remove_denials(server):
+    """Leaves the logins as version 0.9 has made them."""
+    ip(f'address add {OUTSIDE}/24 dev servers')
+    tls = ssl.create_default_context(cafile=server.path(f'{ETC}/kafka-ca.pem'))
+    password = server.path(f'{ETC}/client/admin.password').read_text().strip()
+    anybody = dict.fromkeys(('name', 'principal', 'host'))
+    denials = {'type': RESOURCES['topic'], 'pattern': LITERAL, 'operation': OPERATIONS['Write'], 'permission': DENY, **anybody}
+    with Connection(9093, host=server.host) as admin:
+        admin.socket = tls.wrap_socket(admin.socket, server_hostname=server.host)
+        admin.call('SaslHandshake', 1, mechanism='PLAIN')
+        admin.call('SaslAuthenticate', 2, bytes=f'\0admin\0{password}')
+        assert admin.call('DeleteAcls', 3, filters=[denials])['results'][0]['acls']
+
+
 # For each file, a command that succeeds if the secret in $SECRET works.
 USES = {
     **{f'{ETC}/{name}/admin.password': kafka_login('admin') for name in ('broker', 'client')},
@@ -47,7 +65,11 @@ USES = {
     **{f'{ETC}/{name}': bearer('https://127.0.0.1:8181/v1/config') for name in ('console/lake.token', 'connect/catalog.tokens')},
     **{
         f'{ETC}/{name}.key': is_trusted(f'{ETC}/kafka-ca.pem')
-        for name in ('kafka-ca/ca', 'kafka-ca/server', 'broker/server', 'kafka-ca/console', 'console/console', 'connect/catalog')
+        for name in ('kafka-ca/ca', 'kafka-ca/server', 'broker/server', 'connect/catalog')
+    },
+    **{
+        f'{ETC}/{name}.key': is_trusted(f'{ETC}/console-ca.pem')
+        for name in ('kafka-ca/console-ca', 'kafka-ca/console', 'console/console')
     },
     **dict.fromkeys((f'{ENROL}/service.pem', f'{MQTT}/server.key'), is_trusted(f'{MQTT}/ca.pem')),
     f'{ENROL}/ca.key': 'token=$( (echo edgelog server token; cat $SECRET) | sha256sum | cut -c-64); '
@@ -62,7 +84,8 @@ class Secrets(harness.TestCase):
         make_network(self)
         self.server = InstalledServer(self)
         page = (harness.ROOT / 'docs/operate/keys.md').read_text().replace('log.example.org', self.server.host)
-        self.renew, self.replace = re.findall(r'^sudo .*', page, re.M)
+        self.asking, self.replace = re.findall(r'^sudo .*', page, re.M)
+        self.renew = f'{self.asking} --yes'
 
     def keep_backup(self):
         self.server.run(f'edgelog backup /var/lost.backup; edgelog restore /var/lost.backup --root {OLD}')
@@ -75,6 +98,8 @@ class Secrets(harness.TestCase):
         found = server.run(f'cd {OLD}; grep -rlE "PRIVATE KEY|^[0-9a-f]{{32}}([0-9a-f]{{16}})?( |$)" .{ETC} .{ENROL} .{MQTT}')
         self.assertEqual({name[1:] for name in found.split()}, set(USES))
 
+        self.assertRegex(server.run(self.asking, code=1), r'(?s)LOCKED OUT.*cannot renew.*remove`: billing\n.*add --yes')
+        server.run(f'cmp {OLD}{ETC}/client/admin.password {ETC}/client/admin.password')
         with server.begin(f'echo $$; exec {self.renew.removeprefix("sudo ")}') as interrupted:
             process = interrupted.stdout.readline().strip()
             mark = server.path(f'{ETC}/renewing')
@@ -89,6 +114,31 @@ class Secrets(harness.TestCase):
             self.assertNotEqual(server.attempt(f'SECRET={OLD}{path}; {use}')[1], 0, path)
             self.assertNotEqual(server.run(f'cat {OLD}{path}'), server.run(f'cat {path}'))
         self.assertIn('kept', server.run('edgelog consume doors'))
+
+    def test_a_recovery_from_before_a_renewal_brings_no_old_secret_back(self):
+        old = self.server
+        old.run(
+            f'edgelog setup {old.host}; edgelog topic create doors; echo kept | edgelog produce doors; sleep 1; edgelog backup'
+        )
+        *_, earlier = old.run('ls /var/backups/nightly/*.backup').split()
+        old.run(f'edgelog restore {earlier} --root {OLD}; sleep 1; {self.renew.removeprefix("sudo ")}')
+        new = old.replacement(self, {'/var/backups/nightly': '/var/backups/nightly', OLD + ETC: OLD + ETC})
+        self.assertRegex(new.run(f'edgelog setup {new.host} --from {earlier} --yes'), '(?s)renewed again.*is ready')
+        for path, use in USES.items():
+            if path.startswith(ETC):
+                wait_until(lambda command=f'SECRET={path}; {use}': new.attempt(command)[1] == 0, f'the new {path} works', 60)
+                self.assertNotEqual(new.attempt(f'SECRET={OLD}{path}; {use}')[1], 0, path)
+        self.assertIn('kept', new.run('edgelog consume doors'))
+
+    def test_setup_narrows_its_own_logins_and_names_the_others(self):
+        run, setup = self.server.run, f'edgelog setup {self.server.host}'
+        run(f"{setup} --no-lake; edgelog topic create setpoints --commands 1h; edgelog user add etl --role writer --topics '*'")
+        remove_denials(self.server)
+        self.assertRegex(run(setup), r'(?s)streams-1 no longer.*topic set setpoints --commands 3600s.*setpoints: etl\.')
+        for user in 'gateway-1', 'streams-1', 'connect-1':
+            self.assertRegex(run(f'edgelog user list | grep ^{user}'), r'-setpoints.*-\(internal\)')
+        self.assertNotIn('-setpoints', run('edgelog user list | grep ^etl'))
+        self.assertNotIn('no longer', run(setup))
 
     def test_the_backup_of_the_switch_brings_the_new_ca_to_an_empty_disk(self):
         run, setup = self.server.run, f'edgelog setup {self.server.host}'

@@ -63,9 +63,9 @@ class Installed(harness.TestCase):
         self.assertNotIn(spare.host, self.server.run('ss -Htna'))
 
     def test_services_and_commands_log_in_with_secrets_that_were_renewed_after_the_backup(self):
-        secrets = 'cd /etc/edgelog; cat */*.password */*.token kafka-ca.pem console/console.pem /var/lib/edgelog-enrol/passwd'
+        secrets = 'cd /etc/edgelog; cat */*.password */*.token [kc]*-ca.pem console/console.pem /var/lib/edgelog-enrol/passwd'
         before = self.server.run(secrets)
-        self.server.run(f'{self.setup} --renew-secrets all')
+        self.server.run(f'{self.setup} --renew-secrets --yes')
         renewed = self.server.run(secrets)
         self.assertNotEqual(renewed, before)
         self.server.run('edgelog restore /var/one --take-over --yes')
@@ -73,4 +73,6 @@ class Installed(harness.TestCase):
         self.assertEqual(self.server.run(secrets), renewed)
         self.assertIn('doors', self.server.run('edgelog topic list --names'))
         self.server.run('rm /etc/edgelog/*/console.pem; edgelog setup --renew-console-certificate')
-        self.server.run(f'cd /etc/edgelog; openssl verify -CAfile kafka-ca.pem -verify_ip {self.server.host} console/console.pem')
+        self.server.run(
+            f'cd /etc/edgelog; openssl verify -CAfile console-ca.pem -verify_ip {self.server.host} console/console.pem'
+        )
