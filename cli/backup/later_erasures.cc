@@ -62,6 +62,17 @@ std::string value_after_restore(std::string_view topic, std::string_view key, co
   return ops::period_value(entry);
 }
 
+// A lake would store the request again anyway, and no site sends an import again.
+std::string replacement_line(const lake::Request& request) {
+  const auto day = [](std::optional<WallMillis> time) {
+    return ops::local_time_text(time.value_or(WallMillis{}).value()).substr(0, 10);
+  };
+  return fmt::format(
+      "  Events of {} from {} to {} stay replaced, but the log has LOST the import {} that replaced them. Repeat its "
+      "`edgelog import --replace`.",
+      request.topic, day(request.from), day(request.to), request.replaced->import);
+}
+
 // The new log, before it is closed.
 struct StagedLog {
   broker::Store& store;
@@ -175,6 +186,7 @@ Status LaterErasures::add_records(broker::Store& store, const broker::Controller
     // A restore keeps each batch's producer, by which readers skip an undone import.
     const auto request = request_in(topic, key, value);
     if (request && request->version != lake::undo_version) requests.push_back(*request);
+    if (request && request->replaced && !request->results) replacements_.push_back(replacement_line(*request));
   }
   return hide_events(store, controller, plan, requests);
 }
@@ -200,6 +212,7 @@ std::vector<std::string> LaterErasures::report(const restore::Plan& plan) const 
       "Erasures: {} and {} were kept, and readers skip {}. A restored lake deletes their rows when it runs again.",
       ops::plural(requests_, "later request"), ops::plural(imports_, "undone import"),
       ops::plural(events_, "erased event"))};
+  lines.append_range(replacements_);
   if (has_unsearched_history_)
     lines.emplace_back("  Erased events in the bucket are shown until `edgelog watch` has searched it.");
   return lines;

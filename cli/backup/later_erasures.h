@@ -32,6 +32,7 @@ class LaterErasures {
   ErasureRecords records_;
   bool has_read_file_ = false, has_read_present_ = false, has_unsearched_history_ = false;
   std::string problem_;
+  std::vector<std::string> replacements_;  // a line for each whose import is later than the backup
   std::int64_t requests_ = 0, imports_ = 0, events_ = 0;
 };
 

@@ -5,6 +5,7 @@
 
 #include "cli/commands/call.h"
 #include "cli/commands/commands.h"
+#include "cli/commands/site_period.h"
 #include "common/config/quantity.h"
 #include "common/text/iso8601.h"
 #include "lake/reader/look_back.h"
@@ -72,8 +73,10 @@ class Consumption {
 Status Consumption::read_flags() {
   if (call_.has("follow") && !call_.has("last") && !call_.has("offset")) from_ms_ = at_end;
   std::int64_t to_ms = at_end;
-  TRY(call_.time("from", from_ms_));
-  TRY(call_.time("to", to_ms));
+  const std::string_view path = search_.filter.key_path();
+  std::vector<std::string> sites;
+  if (!path.empty()) sites.emplace_back(path.substr(0, path.find('/')));
+  TRY(read_site_period(call_, sites, from_ms_, to_ms));
   TRY(call_.number("partition", partition_, {0, INT32_MAX}));
   TRY(call_.number("offset", offset_, {0, INT64_MAX}));
   TRY(call_.number("last", last_, {1, INT32_MAX}));

@@ -1,4 +1,4 @@
-// What `edgelog erase` and `edgelog import --undo` do once their requests are stored, and the list with which they end.
+// What an erasure, an undo and a replacement do once their requests are stored, and the list with which they end.
 #include <fmt/format.h>
 #include <fmt/ranges.h>
 
@@ -8,6 +8,8 @@
 #include "cli/erase/sinks.h"
 #include "cli/erase/undated_letters.h"
 #include "common/text/replayed.h"
+#include "common/text/strings.h"
+#include "lake/requests/followed_field.h"
 #include "ops/erase/devices.h"
 #include "ops/model/losses.h"
 
@@ -20,6 +22,24 @@ std::vector<std::string> letter_topics(Cluster& cluster, const std::vector<std::
   for (const Topic& topic : cluster.topics())
     if (is_dead_letter_topic(topic.name) && std::ranges::count(named, topic.name) == 0) names.push_back(topic.name);
   return names;
+}
+
+// Their number, and where they have the value.
+std::pair<std::int64_t, std::string> loose_rows_in(const lake::Reply& reply) {
+  std::int64_t sum = 0;
+  std::vector<std::string> parts;
+  for (const auto& [column, rows] : reply.elsewhere) {
+    sum += rows;
+    parts.push_back(fmt::format("{} in {}", count_text(rows), column == lake::column_names ? "a field's name" : column));
+  }
+  return {sum, joined(parts)};
+}
+
+erasing::Remainder remainder_of_foreign_letters(const std::string& topic, std::int64_t letters) {
+  return {fmt::format("{} in {} with the value, from devices without events in these topics",
+                      plural(letters, "refused message"), topic),
+          erasing::Remainder::End::by_step,
+          fmt::format("if `edgelog consume {0}` shows that they are this person's, repeat the command for {0}", topic)};
 }
 
 // Returns how many lines it has added.
@@ -44,7 +64,7 @@ Result<backup::Destination> EraseCommand::store_beside_backups() {
   return backup::store_beside_backups(call_.cluster(), root);
 }
 
-Status EraseCommand::hide_events() { return erasing::hide_events(call_.cluster(), {requests_, starts_}, hidden_); }
+Status EraseCommand::hide_events() { return erasing::hide_events(call_.cluster(), {requests_, starts_, letters_}, hidden_); }
 
 Status EraseCommand::forget_devices() {
   const auto devices = TAKE(erasing::find_erased_devices(call_.cluster(), requests_));
@@ -64,15 +84,19 @@ Status EraseCommand::forget_devices() {
 Status EraseCommand::await_queries(Lakes& lakes) {
   for (const erasing::Withdrawal& withdrawal : withdrawals_) {
     const auto outcomes = TAKE(erasing::await_queries(call_.cluster(), lakes, withdrawal, timeout_));
-    for (const erasing::QueryOutcome& outcome : outcomes) add_outcome(outcome);
+    for (const erasing::QueryOutcome& outcome : outcomes) add_outcome(lakes, outcome);
   }
   // Their corrections are new records.
   return lakes.queries().empty() ? Ok{} : hide_events();
 }
 
-void EraseCommand::add_outcome(const erasing::QueryOutcome& outcome) {
+void EraseCommand::add_outcome(const Lakes& lakes, const erasing::QueryOutcome& outcome) {
   using State = erasing::QueryOutcome::State;
   using End = erasing::Remainder::End;
+  // A replacement has a request for such results. Those that share an old event's time and key are the new ones.
+  const auto query = std::ranges::find(lakes.queries(), outcome.query, &QueryLink::name);
+  const bool has_request = query != lakes.queries().end() && std::ranges::contains(tables_, query->to);
+  if (act_ == Act::replacement && has_request && outcome.state != State::not_done) return;
   switch (outcome.state) {
     case State::done:
       if (std::ranges::count(checked_, outcome.line() + '.') == 0) checked_.push_back(outcome.line() + '.');
@@ -85,7 +109,7 @@ void EraseCommand::add_outcome(const erasing::QueryOutcome& outcome) {
 
 void EraseCommand::await_sinks() {
   erasing::SinkSearch search{tables_, {}};
-  if (!is_undo_) std::ranges::move(letter_topics(call_.cluster(), tables_), std::back_inserter(search.topics));
+  if (act_ == Act::erasure) std::ranges::move(letter_topics(call_.cluster(), tables_), std::back_inserter(search.topics));
   std::ranges::transform(requests_, std::back_inserter(search.ids), &lake::Request::id);
   search.undoes_replay = std::ranges::any_of(withdrawals_, text::is_replay_import, &erasing::Withdrawal::import);
   erasing::SinkOutcomes sinks = erasing::await_sinks(call_.cluster(), search, timeout_);
@@ -105,8 +129,8 @@ void EraseCommand::check_lake(Lakes& lakes, const Lakes::Awaited& table) {
   const lake::Reply* const reply = lakes.topic().reply(table.id, table.lake);
   if (reply == nullptr) return;
   const lake::Request& request = request_of(table);
-  const lake::Reach covered{.all_rows = is_undo_, .arrived_by = request.made};
-  std::int64_t left = 0, loose = 0;
+  const lake::Reach covered{.all_rows = act_ == Act::undo, .arrived_by = request.made};
+  std::int64_t left = 0;
   const auto count_left = [&](const auto&, const lake::Rows& rows, std::size_t row, lake::Eraser::Match match) {
     left += match == lake::Eraser::Match::named && covered.has(rows, row) ? 1 : 0;
     return Status(Ok{});
@@ -119,32 +143,45 @@ void EraseCommand::check_lake(Lakes& lakes, const Lakes::Awaited& table) {
                              is_checked ? "" : ", by its own count; its files could not be searched from here"));
   if (left > 0)
     failures_.push_back(fmt::format("the lake {} still has {} of {}", table.lake, plural(left, "row"), table.table));
-  for (const auto& [column, rows] : reply->elsewhere) loose += rows;
-  if (loose > 0 && !is_undo_)
-    remainders_.push_back({fmt::format("{} of {} in the lake {} with the value in another field", plural(loose, "row"),
-                                       table.table, table.lake),
+  if (const auto [loose, columns] = loose_rows_in(*reply); loose > 0 && act_ == Act::erasure) {
+    loose_rows_ += loose;
+    remainders_.push_back({fmt::format("{} of {} in the lake {} with the value in another field ({})",
+                                       plural(loose, "row"), table.table, table.lake, columns),
                            erasing::Remainder::End::by_step, loose_step(table.table)});
+  }
   for (const std::string& url : reply->copies) remainders_.push_back(erasing::remainder_in_lake_copy(url));
 }
 
-// Returns when the log loses the last of the events, which may be unknown.
-std::int64_t EraseCommand::check_logs() {
-  std::int64_t until_ms = io::wall_now().value();
+void EraseCommand::check_logs() {
+  in_log_until_ms_ = io::wall_now().value();
   for (const auto& [topic, events] : hidden_.listed)
     done_.push_back(fmt::format("Erased {} of {} for edgelog's readers.", plural(events, "event"), topic));
   for (const auto& [topic, found] : hidden_.last) {
     if (!found.shown.empty())
       failures_.push_back(fmt::format("readers still show {} of {}", plural(std::ssize(found.shown), "event"), topic));
-    if (found.loose > 0 && !is_undo_)
+    if (found.foreign > 0) remainders_.push_back(remainder_of_foreign_letters(topic, found.foreign));
+    if (found.loose > 0 && act_ == Act::erasure)
       remainders_.push_back(
           {fmt::format("{} of {} with the value in another field", plural(found.loose, "event"), topic),
            erasing::Remainder::End::by_step, loose_step(topic)});
     if (found.named == 0) continue;
     const std::int64_t own_ms =
         remainders_.emplace_back(erasing::remainder_in_log(call_.cluster(), topic, found.named)).until_ms;
-    until_ms = own_ms == unknown || until_ms == unknown ? unknown : std::max(until_ms, own_ms);
+    in_log_until_ms_ = std::min(own_ms, in_log_until_ms_) == unknown ? unknown : std::max(in_log_until_ms_, own_ms);
   }
-  return until_ms;
+}
+
+void EraseCommand::check_other_tables(const Lakes& lakes) {
+  using enum erasing::Remainder::End;
+  for (const std::string& table : tables_)
+    for (const std::string& name : lakes.with_table(table))
+      if (!std::ranges::contains(awaited_, name, &Lakes::Awaited::lake))
+        remainders_.push_back({fmt::format("The rows of {} in the lake {}, which --lake has left out", table, name),
+                               by_step, "start it, and it obeys, or else delete its files"});
+  const auto names_site = [](const Where& where) { return text::lower_case(where.field) == "site"; };
+  if (std::ranges::any_of(conditions_, names_site))
+    remainders_.push_back({"The site's name, labels and losses", by_step,
+                           "`edgelog agent forget` closes the site; its name and the record of its losses stay"});
 }
 
 // Of what may be the person's, although no request takes it.
@@ -156,23 +193,25 @@ void EraseCommand::check_unreached(const Lakes& lakes) {
                              erasing::Remainder::End::by_step, loose_step(topic)});
   std::ranges::move(erasing::remainders_of_former_queries(cluster, lakes.queries(), tables_),
                     std::back_inserter(remainders_));
+  check_other_tables(lakes);
+  const bool names_devices = std::ranges::all_of(requests_.front().conditions, lake::is_met_in_key);
+  remainders_.append_range(erasing::remainders_in_files(cluster, lakes, names_devices));
   if (!from_ && !to_) return;
-  auto letters = erasing::remainders_of_spared_letters(cluster, requests_);
-  if (letters)
-    std::ranges::move(*letters, std::back_inserter(remainders_));
-  else
-    failures_.push_back(letters.error().what);
+  const auto letters = erasing::find_spared_letters(cluster, requests_);
+  if (!letters) return failures_.push_back(letters.error().what);
+  remainders_.append_range(letters->remainders);
+  failures_.append_range(letters->failures);
 }
 
 void EraseCommand::check_everything(Lakes& lakes, const Result<backup::Destination>& nightly) {
   Cluster& cluster = call_.cluster();
-  const std::int64_t in_log_until_ms = check_logs();
+  check_logs();
   for (const Lakes::Awaited& table : awaited_) check_lake(lakes, table);
-  if (!is_undo_) check_unreached(lakes);
+  if (act_ == Act::erasure) check_unreached(lakes);
   for (const erasing::Remainders& more :
        {erasing::remainders_in_buckets(cluster, lakes, tables_),
-        is_undo_ ? erasing::Remainders() : erasing::remainders_of_live_events(cluster),
-        backup::remainders_in_backups(cluster, nightly, in_log_until_ms)})
+        act_ != Act::erasure ? erasing::Remainders() : erasing::remainders_of_live_events(cluster),
+        backup::remainders_in_backups(cluster, nightly, in_log_until_ms_)})
     remainders_.insert(remainders_.end(), more.begin(), more.end());
   if (const Status complete = lakes.check_complete(); !complete) failures_.push_back(complete.error().what);
 }
@@ -183,7 +222,7 @@ Status EraseCommand::print_list(std::int64_t events) const {
   lines.insert(lines.end(), checked_.begin(), checked_.end());
   add_remainder_lines(remainders_, erasing::Remainder::End::by_itself, lines);
   const std::int64_t steps = add_remainder_lines(remainders_, erasing::Remainder::End::by_step, lines);
-  return print_lines(lines, "\n", {{"events", events}, {"rows", erased_rows_}, {"steps", steps}});
+  return print_lines(lines, {{"events", events}, {"rows", erased_rows_}, {"steps", steps}, {"elsewhere", loose_rows_}, {"in_log_until_ms", in_log_until_ms_}});
 }
 
 // A step that fails stops no other.
@@ -193,10 +232,11 @@ Status EraseCommand::finish(Lakes& lakes) {
     if (!step) failures_.push_back(step.error().what);
   await_sinks();
   check_everything(lakes, nightly);
-  TRY(print_list(is_undo_ ? undone_events_ : hidden_.events()));
+  TRY(print_list(act_ == Act::undo ? undone_events_ : hidden_.events()));
   if (failures_.empty()) return Ok{};
+  constexpr std::array names{"erasure", "undo", "replacement"};
   return Error{Code::io, printable(fmt::format("the {} is not complete, so repeat this command: {}",
-                                               is_undo_ ? "undo" : "erasure", fmt::join(failures_, "; ")))};
+                                               names.at(std::to_underlying(act_)), fmt::join(failures_, "; ")))};
 }
 
 }  // namespace edgelog::ops::cli

@@ -37,12 +37,7 @@ Status for_each_file(const Call& call, ImportFiles& files, const std::function<S
 // Nothing is written unless every file passes.
 Status preview_import(Call& call, ImportFiles& files) {
   const auto say = [&call](const std::string& line) { show_import_preview(call, line); };
-  const bool makes_total = call.has("total") || call.has("beside") || call.has("takes-over");
-  for (const std::string& path : call.words)
-    files.emplace_back(importing::ImportOptions{import_file_options(call, path), call.text("site"), call.text("topic"),
-                                                call.text("overlap"), call.has("again"), makes_total,
-                                                call.has("anyway"), call.has("beside"), call.texts("takes-over")},
-                       say);
+  for (const std::string& path : call.words) files.emplace_back(import_options(call, path), say);
   TRY(for_each_file(call, files, &importing::Import::look_at_file));
   call.bulk = true;
   TRY(call.connect());
@@ -94,6 +89,7 @@ Status write_files(Call& call, ImportFiles& files) {
 Status run_import(Call& call) {
   if (call.has("list")) return import_list(call);
   if (call.words.empty()) return Error{Code::invalid, "import expects FILE, or --list, or --undo with an id"};
+  if (call.has("replace")) return import_replace(call);
   if (call.has("undo")) return import_undo(call);
   ImportFiles files;
   TRY(preview_import(call, files));
@@ -147,6 +143,12 @@ importing::FileOptions import_file_options(const Call& call, const std::string& 
           .mean_power = call.text("mean-power")};
 }
 
+importing::ImportOptions import_options(const Call& call, const std::string& path) {
+  const bool makes_total = call.has("total") || call.has("beside") || call.has("takes-over");
+  return {import_file_options(call, path), call.text("site"), call.text("topic"), call.text("overlap"), call.has("again"),
+          makes_total, call.has("anyway"), call.has("beside"), call.texts("takes-over")};
+}
+
 void show_import_preview(const Call& call, const std::string& line) {
   (call.has("dry-run") && !call.has("json") ? print_line : tell)(printable(line));
 }
@@ -183,6 +185,7 @@ std::vector<Command> import_commands() {
       {"encoding", "NAME", "such as windows-1252; default: what a byte-order mark names, or else UTF-8"},
       {"decimal", "point|comma", "how to read 1,234, if no row shows it"},
       {"overlap", "skip|add", "what to do in a period in which a device has events already"},
+      {"replace", "", "the rows take the place of each device's stored events, from its first row to its last"},
       {"again", "", "disregard earlier imports that retention has deleted from the log"},
       {"anyway", "", "go on although rows repeat, run backwards, are mostly unusable, or were erased"},
       {"list", "", "list the imports, with their ids"},
@@ -194,6 +197,7 @@ std::vector<Command> import_commands() {
       "meters.csv --site ams --topic energy --zone Europe/Amsterdam --wide --field '*=energy_wh*1000'",
       "entries.csv --site ams --topic doors --zone Europe/Amsterdam --field 'Card No=card' --set event=badge",
       "usage-*.csv --site ams --topic energy --zone Europe/Amsterdam --name main --field 'kWh=used_wh*1000' --total",
+      "corrected.csv --site ams --topic climate --replace",
       "--undo 5f0c2a9e41d7b386"}},
   };
 }

@@ -6,6 +6,7 @@
 #include "cli/commands/import.h"
 #include "cli/import/identity.h"
 #include "cli/import/preview.h"
+#include "cli/import/replacement.h"
 #include "cli/import/undo.h"
 
 namespace edgelog::ops::cli {
@@ -89,6 +90,11 @@ Result<std::vector<ImportRecord>> preview_undo(Call& call) {
     show_import_preview(call, path + " has no import to undo, as when --overlap skip has left out all of its rows.");
   }
   for (const ImportRecord& record : named.found) {
+    const auto is_replacement = TAKE(has_replaced(call.cluster(), record));
+    if (is_replacement)
+      return Error{Code::invalid, fmt::format("the import {} has replaced other events, so an undo would leave none; "
+                                              "import the right rows with --replace",
+                                              record.id)};
     const auto lines = TAKE(describe_undo(call.cluster(), record, all));
     for (const std::string& line : lines) show_import_preview(call, line);
   }

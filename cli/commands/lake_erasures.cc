@@ -71,6 +71,7 @@ Status print_requests(const Call& call, Lakes& lakes) {
     std::vector<std::string> fields, waiting;
     std::int64_t rows = 0;
     for (const lake::Condition& condition : request->conditions) fields.push_back(lake::asked_field(condition));
+    if (request->replaced) fields = {"replaced by the import " + request->replaced->import};
     for (const std::string& name : lakes.with_table(request->topic)) {
       const lake::Reply* const reply = lakes.topic().reply(request->id, name);
       reply ? void(rows += reply->rows) : waiting.push_back(name);

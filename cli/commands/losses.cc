@@ -2,6 +2,7 @@
 
 #include <fmt/core.h>
 
+#include "cli/commands/site_period.h"
 #include "common/fleet/coverage_page.h"
 #include "common/uplink/names.h"
 #include "ops/kafka/coverage.h"
@@ -15,13 +16,12 @@ namespace {
 
 std::string second_text(std::int64_t ms) { return local_time_text(ms).substr(0, 19); }
 
-Result<TimeSpan> asked_span(const Call& call) {
+Result<TimeSpan> asked_span(Call& call) {
   const std::int64_t now_ms = io::wall_now().value();
   const auto resolved = [&](std::int64_t ms) { return ms == at_end ? now_ms : std::max<std::int64_t>(ms, 0); };
-  std::int64_t to_ms = at_end;
-  TRY(call.time("to", to_ms));
-  std::int64_t from_ms = resolved(to_ms) - 30 * 86'400'000LL;
-  TRY(call.time("from", from_ms));
+  std::int64_t from_ms = at_start, to_ms = at_end;
+  TRY(read_site_period(call, {call.text("site")}, from_ms, to_ms));
+  if (!call.has("from")) from_ms = resolved(to_ms) - 30 * 86'400'000LL;
   if (resolved(from_ms) >= resolved(to_ms))
     return Error{Code::invalid, "--from must be before --to, which defaults to now"};
   return TimeSpan{resolved(from_ms), resolved(to_ms)};

@@ -3,6 +3,7 @@
 #include <fmt/core.h>
 
 #include "cli/commands/call.h"
+#include "cli/commands/site_period.h"
 #include "cli/import/admin_login.h"
 #include "cli/replay/run.h"
 #include "common/config/quantity.h"
@@ -10,7 +11,7 @@
 namespace edgelog::ops::cli {
 namespace {
 
-Result<replaying::Selection> selected_letters(const Call& call) {
+Result<replaying::Selection> selected_letters(Call& call) {
   replaying::Selection selection{call.text("site"), call.text("input"), call.text("query"), call.text("sink"),
                                  call.has("mapping") || call.has("input") || call.has("time-zone")};
   if (static_cast<int>(selection.only_mappings) + static_cast<int>(call.has("query")) +
@@ -20,8 +21,7 @@ Result<replaying::Selection> selected_letters(const Call& call) {
   for (const char* flag : {"site", "input", "query", "sink", "mapping"})
     if (call.has(flag) && call.text(flag).empty()) return Error{Code::invalid, fmt::format("--{} is empty", flag)};
   std::int64_t from_ms = at_start, to_ms = at_end;
-  TRY(call.time("from", from_ms));
-  TRY(call.time("to", to_ms));
+  TRY(read_site_period(call, call.texts("site"), from_ms, to_ms));
   selection.from_ms = from_ms == at_end ? io::wall_now().value() : std::max<std::int64_t>(from_ms, 0);
   selection.to_ms = to_ms == at_end ? INT64_MAX : to_ms;
   if (selection.from_ms >= selection.to_ms) return Error{Code::invalid, "--from must be before --to"};
@@ -56,7 +56,7 @@ void show_replay_plan(const Call& call, const replaying::Plan& plan) {
   }
   show_replayed_events(call, plan.samples);
   if (plan.ignored > 0)
-    say_of_replay(call, fmt::format("The mapping ignores {}. They count as replayed, without an event.",
+    say_of_replay(call, fmt::format("The mapping ignores {}. They count as replayed, until another mapping takes them.",
                                     plural(plan.ignored, "message")));
   if (plan.erased > 0)
     say_of_replay(call, fmt::format("An erasure covers {}, which stay out.", plural(plan.erased, "event")));

@@ -5,6 +5,7 @@
 #include <algorithm>
 
 #include "cli/lake/requests.h"
+#include "common/uplink/names.h"
 #include "ops/adapters/terminal.h"
 #include "ops/model/format.h"
 
@@ -56,6 +57,14 @@ Status list_shown(Cluster& cluster, Hidden& hidden) {
   return Ok{};
 }
 
+// A letter may have the value under the maker's name, or in a list. Returns whether it has hidden any.
+Result<bool> hide_own_letters(Cluster& cluster, LetterIds ids, Hidden& hidden) {
+  for (const auto& [topic, found] : hidden.last) ids.insert(found.letters.begin(), found.letters.end());
+  const auto letters = TAKE(hide_letters(cluster, ids));
+  if (letters > 0) hidden.listed[std::string(uplink::dead_letter_topic)] += letters;
+  return letters > 0;
+}
+
 }  // namespace
 
 std::int64_t Hidden::events() const {
@@ -75,8 +84,12 @@ Status hide_events(Cluster& cluster, const LogSearch& search, Hidden& hidden) {
     TRY(cluster.retrying([&cluster] { return cluster.refresh(); }));
     auto found = TAKE(search_topics(cluster, search, true));
     hidden.last = std::move(found);
-    if (round == searches_max || std::ranges::all_of(hidden.last, is_hidden)) return Ok{};
-    TRY(list_shown(cluster, hidden));
+    if (round == searches_max) return Ok{};
+    const bool shows_events = !std::ranges::all_of(hidden.last, is_hidden);
+    if (shows_events) TRY(list_shown(cluster, hidden));
+    const auto had_letters = TAKE(hide_own_letters(cluster, search.letters, hidden));
+    if (had_letters) cluster.pause(PlaceList::age_max);
+    if (!shows_events && !had_letters) return Ok{};
   }
 }
 

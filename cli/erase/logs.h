@@ -10,6 +10,7 @@ struct LogSearch {
   std::vector<lake::Request> requests;
   // In a topic that is listed here, the events lie in these partitions, at these offsets or later.
   std::map<std::string, std::map<PartitionIndex, std::int64_t>> starts = {};
+  LetterIds letters = {};  // of the replayed events that a lake has had
 };
 
 // For requests that are not sent yet, which cover all that is there.

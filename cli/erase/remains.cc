@@ -10,6 +10,7 @@
 #include "ops/kafka/topics.h"
 #include "ops/model/format.h"
 #include "ops/model/watched.h"
+#include "ops/pipeline/definition.h"
 
 namespace edgelog::ops::erasing {
 namespace {
@@ -98,6 +99,21 @@ Remainders remainders_of_live_events(Cluster& cluster) {
   remainders.push_back({"The sites' copies of delivered events", by_itself,
                         "after `keep_delivered`, by default three days of being online; agent.db may hold older "
                         "bytes until new events overwrite them"});
+  return remainders;
+}
+
+Remainders remainders_in_files(Cluster& cluster, const cli::Lakes& lakes, bool names_devices) {
+  Remainders remainders;
+  if (names_devices && cluster.topic(pipeline::topic))
+    remainders.push_back({"Any name or room of these devices in devices.csv of your pipeline's folder",
+                          Remainder::End::by_step,
+                          "remove their rows, also from its history, or the next `edgelog apply` brings them back"});
+  std::vector<std::string> joining;
+  for (const cli::QueryLink& query : lakes.queries())
+    if (!query.carried.empty()) joining.push_back(query.name);
+  if (!joining.empty())
+    remainders.push_back({"Any row in a CSV or SQLite file that is a lookup table of " + joined(joining),
+                          Remainder::End::by_step, "remove it from that file"});
   return remainders;
 }
 

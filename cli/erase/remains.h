@@ -27,5 +27,7 @@ Remainder remainder_in_lake_copy(const std::string& url);
 Remainders remainders_in_buckets(Cluster& cluster, const cli::Lakes& lakes, const std::vector<std::string>& topics);
 // What sites, alarms and commands keep of events that were not imported. No search from here can reach those.
 Remainders remainders_of_live_events(Cluster& cluster);
+// The user's own files, from which `edgelog apply` or a query would bring a name back.
+Remainders remainders_in_files(Cluster& cluster, const cli::Lakes& lakes, bool names_devices);
 
 }  // namespace edgelog::ops::erasing

@@ -64,6 +64,7 @@ struct Import::Run {
   Offsets read_to;
   std::string read_topic_id;
   ImportCounts counts;
+  std::string replacing_id;
   bool has_news = false;  // for the record of an import that is repeated
 };
 
@@ -236,6 +237,7 @@ Status Import::Run::find_imported(Cluster& cluster, const std::vector<const Run*
   const Findings& found = file.findings();
   counts = {found.rows, found.unusable, found.events};
   record = with_unused_id(record_for(options.site, options.topic, found), all);
+  if (!replacing_id.empty()) record.id = replacing_id;
   record.zone = zone_of_file(file);
   earlier.emplace(record, found);
   read_to.clear();
@@ -256,7 +258,7 @@ Status Import::Run::find_imported(Cluster& cluster, const std::vector<const Run*
   if (auto names = earlier->new_devices(); !names.empty()) say(describe_new_devices(std::move(names)));
   TRY(check_name(all));
   TRY(check_repeats(all, before));
-  TRY(count_overlap());
+  if (replacing_id.empty()) TRY(count_overlap());
   TRY(plan_total(cluster, all, before));
   return check_erasures();
 }
@@ -270,9 +272,9 @@ Status Import::Run::plan_total(Cluster& cluster, const Imports& all, const std::
   return join_total(options, members, record);
 }
 
-// Such events would show for a few seconds, until the lake has read them.
+// Such events would show for a few seconds, until they are hidden again.
 Status Import::Run::check_erasures() {
-  if (target.erasures.empty() || target.lakes.empty() || counts.wanted() == 0) return Ok{};
+  if (target.erasures.empty() || (target.lakes.empty() && replacing_id.empty()) || counts.wanted() == 0) return Ok{};
   ErasedRows erased(target.erasures, options.site);
   TRY(read_rest("Comparing with erasures", [&](const FileEvent& event, std::int64_t) -> Status {
     if (counts.skipped == 0 || !earlier->overlaps(event)) erased.add(event);
@@ -280,12 +282,13 @@ Status Import::Run::check_erasures() {
   }));
   const std::int64_t dropped = erased.count();
   if (dropped == 0) return Ok{};
-  const std::string what = fmt::format("lake will drop {} of {}, because an erasure of {} names them",
+  const std::string what = fmt::format("{} will drop {} of {}, because an erasure of {} names them",
+                                       target.lakes.empty() ? "readers" : "lake",
                                        count_text(dropped), plural(counts.wanted(), "event"), options.topic);
   if (!options.anyway)
     return Error{Code::exists,
-                 fmt::format("the {}; see `edgelog lake erasures`. To replace a device's erased readings, import them "
-                             "under another --name. To import the file as it is, add --anyway; Kafka clients then "
+                 fmt::format("the {}; see `edgelog lake erasures`. Leave those rows out; to correct readings that are "
+                             "still stored, use --replace instead of an erasure. To import the file as it is, add --anyway; Kafka clients then "
                              "get those events too",
                              what)};
   say(fmt::format("The {}.", what));
@@ -371,6 +374,8 @@ Import::Import(ImportOptions options, Say say) : run_(std::make_unique<Run>(std:
 Import::~Import() = default;
 
 const ImportCounts& Import::counts() const { return run_->counts; }
+EventFile& Import::file() { return run_->file; }
+void Import::replace_as(std::string id) { run_->replacing_id = std::move(id); }
 const Target& Import::target() const { return run_->target; }
 const std::string& Import::id() const { return run_->record.id; }
 

@@ -5,7 +5,7 @@
 #include <functional>
 #include <memory>
 
-#include "cli/import/file/options.h"
+#include "cli/import/file/event_file.h"
 #include "cli/import/target.h"
 
 namespace edgelog::ops::importing {
@@ -36,6 +36,9 @@ class Import {
   ~Import();
 
   Status look_at_file();
+  EventFile& file();
+  // Call it before look_at_log(), if the file is to replace the events of its periods. The import then has this id.
+  void replace_as(std::string id);
   // The cluster knows all topics. Neither call changes anything. `all` has this one, and those before it count as
   // imported.
   Status look_at_log(Cluster& cluster, const std::deque<Import>& all);

@@ -71,6 +71,7 @@ Result<Matches> search_table(bucket::Bucket& store, const lake::Request& request
   }
   if (const auto found = eraser.found().find(request.id); found != eraser.found().end())
     matches.loose_by_column = found->second.elsewhere;
+  matches.hashes = eraser.met_hashes();
   return matches;
 }
 

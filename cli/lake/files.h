@@ -23,6 +23,7 @@ struct Matches {
   std::int64_t named = 0, loose = 0;
   std::map<std::string, std::int64_t> loose_by_column = {};
   std::set<std::string> fields = {};  // The names of the table's columns and their fields, in lower case.
+  std::set<std::string> hashes = {};  // as Eraser::met_hashes()
 };
 
 // Reads the newest version of the request's table, and calls `visit` for each row that matches at least loosely.

@@ -25,16 +25,6 @@ bool reads_topic(const Group& group, const std::string& topic) {
   return std::ranges::find(group.positions, topic, &Position::topic) != group.positions.end();
 }
 
-std::string reader_sentence(const std::string& group, const std::string& topics) {
-  if (group.starts_with(lake::group_prefix))
-    return fmt::format("The sink {} has copied {} to its database or service; erase the person there too.",
-                       group.substr(lake::group_prefix.size()), topics);
-  if (group.starts_with(query_group_prefix))
-    return fmt::format("The query {} has read {}, so its results and their tables may name the person.",
-                       group.substr(query_group_prefix.size()), topics);
-  return fmt::format("The consumer group {} has read {}, and may keep a copy.", group, topics);
-}
-
 }  // namespace
 
 Status Lakes::find(Duration timeout) {
@@ -106,63 +96,13 @@ Status Lakes::await(const std::vector<Awaited>& awaited, Duration timeout) {
         printable(fmt::format("Waiting for the lake {} to rewrite the files of {}", silent->lake, silent->table)));
     if (io::boottime_now() < std::min(until, unhindered + seconds(60))) continue;
     std::string cause = read ? obstacle : read.error().what;
-    if (cause.empty()) cause = "see the status page of edgelog-connect; a worker before 0.10 ignores this request";
+    if (cause.empty()) cause = "see the status page of edgelog-connect; an older worker ignores this request";
     return Error{Code::timeout,
                  printable(fmt::format(
                      "the lake {} has not finished, so the rows of {} may still be there: {}. The request is stored, "
                      "and the lake obeys it when it can; `edgelog lake erasures` shows when it has",
                      silent->lake, silent->table, cause))};
   }
-}
-
-std::vector<std::string> Lakes::other_copies(const std::vector<std::string>& topics) const {
-  std::vector<std::string> sentences, dead_letters;
-  for (const Group& group : groups_) {
-    std::vector<std::string> read = topics;
-    std::erase_if(read, [&](const std::string& topic) { return !reads_topic(group, topic); });
-    if (!read.empty() && lake_of(group).empty()) sentences.push_back(reader_sentence(group.name, joined(read)));
-  }
-  if (!groups_problem_.empty())
-    sentences.push_back("Further sinks, queries and lakes may exist, since not all groups could be read: " +
-                        groups_problem_);
-  for (const Topic& topic : cluster_.topics())
-    if (topic.internal() && topic.name.ends_with("dead-letters")) dead_letters.push_back(topic.name);
-  if (!dead_letters.empty())
-    sentences.push_back(
-        fmt::format("Events that were refused stay in {} for the retention there.", joined(dead_letters)));
-  sentences.emplace_back(
-      "The list of devices keeps each device's name and room, but hides the latest values that were erased. "
-      "`edgelog device forget SITE/DEVICE` removes a device, and SITE/ all of a site.");
-  sentences.emplace_back(
-      "Past alarms stay listed for 90 days, without their events. "
-      "Mail, chat and webhooks keep the messages that they got, so delete those there.");
-  return sentences;
-}
-
-LogRemains remains_in_log(Cluster& cluster, const std::string& name) {
-  const auto found = cluster.topic(name);
-  if (!found)
-    return {fmt::format(
-        "The topic {} is gone; `edgelog topic list --deleted` shows whether a bucket still has its events.", name)};
-  std::vector<Topic> topics{*found};
-  add_retention(cluster, topics);
-  const Topic& topic = topics[0];
-  if (topic.cleanup.empty())
-    return {fmt::format("The log still has these events of {}; this user may not read for how long.", name)};
-  if (topic.cleanup.find("delete") == std::string::npos)
-    return {
-        fmt::format("The log still has these events: {} is compacted, so each stays until its key gets a newer event "
-                    "or a tombstone.",
-                    name)};
-  if (topic.retention_ms < 0)
-    return {fmt::format("The log keeps these events without limit. To end that: edgelog topic set {} --retention 30d",
-                        name)};
-  const std::int64_t until_ms = io::wall_now().value() + std::min<std::int64_t>(topic.retention_ms, INT64_MAX / 2);
-  return {
-      fmt::format("The log, and its tier if it has one, may still have these events of {}. The last passes the topic's "
-                  "retention by {}, and goes when its segment does.",
-                  name, local_time_text(until_ms).substr(0, 16)),
-      until_ms};
 }
 
 }  // namespace edgelog::ops::cli

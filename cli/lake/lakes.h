@@ -1,5 +1,5 @@
 #pragma once
-// Finds the lakes of a cluster, waits for their answers, and names the other copies of a topic's events.
+// Finds the lakes of a cluster, and waits for their answers.
 #include <map>
 #include <set>
 #include <string>
@@ -24,7 +24,7 @@ class Lakes {
   std::vector<std::string> with_table(const std::string& table) const;
   std::set<std::string> tables() const;
   const std::vector<Group>& groups() const { return groups_; }
-  // As far as the groups could be read; other_copies() says if some could not.
+  // As far as the groups could be read; check_complete() says if some could not.
   const std::vector<QueryLink>& queries() const { return queries_; }
 
   struct Awaited {
@@ -32,9 +32,6 @@ class Lakes {
   };
   // It gives up early if a lake has said for a minute that it cannot obey.
   Status await(const std::vector<Awaited>& awaited, Duration timeout);
-
-  // A sentence for each place beside the lakes that may hold the events of these topics.
-  std::vector<std::string> other_copies(const std::vector<std::string>& topics) const;
 
  private:
   std::string obstacle_of(const Awaited& awaited) const;
@@ -45,12 +42,5 @@ class Lakes {
   std::vector<QueryLink> queries_;
   std::string groups_problem_;  // Why some groups may be missing.
 };
-
-// The end of the log's retention for an event of now, if it is known and there is one.
-struct LogRemains {
-  std::string sentence;
-  std::int64_t until_ms = unknown;
-};
-LogRemains remains_in_log(Cluster& cluster, const std::string& name);
 
 }  // namespace edgelog::ops::cli

@@ -19,8 +19,6 @@
 namespace edgelog::ops::replaying {
 namespace {
 
-constexpr const char* letter_header = "edgelog.letter";
-
 std::string letter_mark(const LetterEvents& letter) {
   const std::string id = fmt::format("{:016x}", letter.letter_id);
   return letter.identity ? fmt::format("{},{:016x}", id, *letter.identity) : id;
@@ -46,7 +44,7 @@ void EventWriter::note(const EventView& event) {
   const std::string_view import = event.header(text::import_header);
   if (!text::is_replay_import(import) || !is_key_of(site_, event.key()) || undone_.contains(event.producer)) return;
   ++sequences_[std::string(import)][event.partition];
-  for (std::string_view rest = event.header(letter_header); !rest.empty();) {
+  for (std::string_view rest = event.header(erasing::letter_header); !rest.empty();) {
     const std::string_view digits = text::take_until(rest, ',');
     std::uint64_t id = 0;
     std::from_chars(digits.data(), digits.data() + digits.size(), id, 16);
@@ -127,7 +125,7 @@ Status EventWriter::send(const importing::ImportRecord& record, const Batch& bat
   importing::Sender sender(cluster_, record, {number, number}, SIZE_MAX);
   for (const LetterEvents* letter : batch)
     for (const ReplayedEvent& event : letter->events) {
-      importing::Sender::Headers headers{{letter_header, letter_mark(*letter)}, {"edgelog.again", "1"}};
+      importing::Sender::Headers headers{{erasing::letter_header, letter_mark(*letter)}, {"edgelog.again", "1"}};
       if (event.is_time_uncertain) headers.emplace_back(text::uncertain_header, text::uncertain_value);
       const std::string_view device = std::string_view(event.key).substr(site_.size() + 1);
       TRY(sender.add({device, event.time_ms, event.value}, number++, std::move(headers)));

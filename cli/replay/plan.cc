@@ -7,8 +7,8 @@
 #include "cli/lake/queries.h"
 #include "common/base/hash.h"
 #include "common/json/object.h"
-#include "common/uplink/names.h"
 #include "ops/devices/flags.h"
+#include "ops/erase/letters.h"
 #include "ops/kafka/groups.h"
 #include "ops/model/format.h"
 
@@ -57,8 +57,8 @@ class Planner {
   std::uint64_t id_of(const Letter& letter) {
     auto& [time_ms, counts] = latest_letters_[{letter.place.partition, sender_of(letter.producer)}];
     if (std::exchange(time_ms, letter.place.time_ms) != letter.place.time_ms) counts.clear();
-    const std::string content = fmt::format("{} {} {}", letter.place.time_ms, letter.key, letter.value);
-    return uplink::sha256_prefix(fmt::format("{} {}", counts[fnv1a(content)]++, content));
+    const std::string content = erasing::letter_content(letter.place.time_ms, letter.key, letter.value);
+    return erasing::letter_id(content, counts[fnv1a(content)]++);
   }
 
   bool add_place(const ReplayReader& reader, const std::string& topic, ReplayPlace place, PlannedPlace planned) {
@@ -71,10 +71,14 @@ class Planner {
     return true;
   }
 
+  // A letter that one mapping has ignored is open only to one that makes an event of it.
   Status add_message(const Letter& letter) {
     const std::uint64_t id = id_of(letter);
-    if (ledger_.standing_of(letter.subject, letter.place.time_ms).state == State::replayed) return Ok{};
+    const ReplayStanding standing = ledger_.standing_of(letter.subject, letter.place.time_ms);
+    const bool is_replayed = standing.state == State::replayed;
+    if (is_replayed && standing.failure != ReplayFailure::ignored) return Ok{};
     const auto remapped = TAKE(remapper_.map(letter));
+    if (is_replayed && remapped.events.empty()) return Ok{};
     const ReplayReader site{ReplayReader::Kind::mapping, remapped.site};
     if (!remapped.obstacle.empty()) {
       plan_.obstacles.add(site.name.empty() ? "agent " + letter.agent : owner_text(site), remapped.obstacle);

@@ -21,6 +21,7 @@ std::string failure_text(const ReplayReader& reader, ReplayFailure failure) {
     case ReplayFailure::unsupported:
       return fmt::format("this {} cannot take a record out of order", name_of(reader.kind));
     case ReplayFailure::not_read: return fmt::format("the {} no longer reads its topic", name_of(reader.kind));
+    case ReplayFailure::ignored:
     case ReplayFailure::rejected: break;
   }
   return fmt::format("the {} has rejected it again; its latest dead letter has the reason", name_of(reader.kind));

@@ -71,7 +71,8 @@ Result<SiteReplay::EventsByTopic> SiteReplay::map_again(const ReplayRequest& req
   for (const Letter& letter : letters) {
     auto remapped = TAKE(remapper_.map(letter));
     outcome.failures[letter.place] = ReplayFailure::rejected;
-    if (remapped.obstacle.empty()) outcome.failures.erase(letter.place);
+    if (remapped.obstacle.empty()) outcome.failures[letter.place] = ReplayFailure::ignored;
+    if (!remapped.events.empty() || remapped.erased > 0) outcome.failures.erase(letter.place);
     add_by_topic(std::move(remapped), planned(request, letter.place)->letter_id, by_topic);
   }
   return by_topic;

@@ -5,6 +5,7 @@
 
 #include "lake/iceberg/table.h"
 #include "lake/reader/archive_state.h"
+#include "lake/reader/lost_places.h"
 #include "lake/reader/whole_piece.h"
 #include "lake/rows/fixed_columns.h"
 #include "lake/scan/record_maker.h"
@@ -112,12 +113,14 @@ class Sieve {
   }
 
   void sift_taken_back(const lake::Rows& rows, Kept& kept) const {
+    const std::string lost_topic = lost_places_topic(state_.topic);
     std::erase_if(kept, [&](std::uint32_t row) {
       const RecordPlace place{PartitionIndex{static_cast<std::int32_t>(rows.cell(fixed::partition, row).value_or(0))},
                               rows.cell(fixed::offset, row).value_or(0),
                               rows.cell(fixed::arrival_time, row).value_or(-1000) / 1000,
                               ProducerId{rows.cell(state_.producer_column, row).value_or(no_producer.value())}};
-      return state_.taken_back.has(state_.topic, place);
+      const PartitionIndex listed_in = range_of_row(state_.lost, {place.partition.value(), place.offset, stored_ms_});
+      return state_.taken_back.has(is_lost(listed_in) ? lost_topic : state_.topic, place);
     });
   }
 
@@ -130,10 +133,12 @@ class Sieve {
 
 Result<Sieve> sieve_for(const Archive::State& state, const lake::Piece& piece, const std::optional<Range>& range) {
   const lake::parquet::Group& group = *piece.group;
-  const auto may_be_taken_back =
-      TAKE(state.taken_back.may_have(state.topic, {group.span_of(fixed::partition), group.span_of(fixed::offset),
-                                                   group.span_of(state.producer_column)}));
-  return Sieve(state, piece, range, may_be_taken_back);
+  const RecordBounds bounds{group.span_of(fixed::partition), group.span_of(fixed::offset),
+                            group.span_of(state.producer_column)};
+  const auto may_be_taken_back = TAKE(state.taken_back.may_have(state.topic, bounds));
+  if (may_be_taken_back || state.lost.empty()) return Sieve(state, piece, range, may_be_taken_back);
+  const auto may_be_among_lost = TAKE(state.taken_back.may_have(lost_places_topic(state.topic), bounds));
+  return Sieve(state, piece, range, may_be_among_lost);
 }
 
 Result<lake::Rows> read_sifted(const Archive::State& state, const lake::Piece& piece,

@@ -23,6 +23,12 @@ inline std::string asked_field(const Condition& condition) {
   return condition.field.substr(0, condition.field.find('='));
 }
 
+// Whether the value of a field that a user names is a path, which may have keys below it.
+inline bool is_path_field(std::string_view field) {
+  const std::string name = text::lower_case(field);
+  return name == "key" || name == "device";
+}
+
 // The fields or columns in which a condition with this field is met, in lower case.
 inline std::vector<std::string> names_in_field(std::string_view field) {
   const std::size_t equals = field.find('=');

@@ -78,6 +78,40 @@ ResultSpan span_in(JsonTree& tree, std::string_view json) {
   return {part(0), part(1)};
 }
 
+int stored_version_of(const Request& request) {
+  if (request.replaced) return replacement_version;
+  return request.has_keys_below ? keys_below_version : request.version;
+}
+
+std::vector<std::string> period_numbers(const ReplacedPast& replaced) {
+  std::vector<std::string> numbers;
+  for (const auto& [from, to] : replaced.periods)
+    numbers.insert(numbers.end(), {std::to_string(from.value()), std::to_string(to.value())});
+  return numbers;
+}
+
+ReplacedPast replaced_in(JsonTree& tree, const JsonTree::Object& root) {
+  ReplacedPast replaced{std::string(tree.text(root, "import")), {}};
+  const auto numbers = tree.array(tree.text(root, "periods_ms"));
+  for (std::size_t i = 0; i + 1 < numbers.size(); i += 2)
+    replaced.periods.emplace_back(WallMillis{tree.integer(numbers[i].text)},
+                                  WallMillis{tree.integer(numbers[i + 1].text)});
+  return replaced;
+}
+
+void read_periods(JsonTree& tree, const JsonTree::Object& root, Request& request) {
+  if (root.has("from_ms")) request.from = WallMillis{tree.integer(root, "from_ms")};
+  if (root.has("to_ms")) request.to = WallMillis{tree.integer(root, "to_ms")};
+  if (root.has("results_ms")) request.results = span_in(tree, tree.text(root, "results_ms"));
+  if (tree.integer(root, "version") == replacement_version) request.replaced = replaced_in(tree, root);
+}
+
+bool has_whole_conditions(const Request& request) {
+  const auto is_empty = [](const Condition& condition) { return condition.digests.empty(); };
+  return !request.conditions.empty() && std::ranges::none_of(request.conditions, is_empty) &&
+         (!request.replaced || request.replaced->periods.size() == request.conditions.size());
+}
+
 }  // namespace
 
 // The first byte occurs in no UTF-8, so the result is never a value as it was typed.
@@ -114,7 +148,7 @@ std::string encode(const Request& request) {
     conditions.push_back(json::Builder().text("field", field).raw("digests", digests_json(digests)).json());
   for (const std::int64_t end : request.ends) ends.push_back(std::to_string(end));
   json::Builder json;
-  json.integer("version", request.version).text("topic", request.topic).text("salt", request.salt);
+  json.integer("version", stored_version_of(request)).text("topic", request.topic).text("salt", request.salt);
   json.boolean("anywhere", request.anywhere).array("ends", ends);
   json.integer("made_ms", request.made.value()).boolean("repeated", request.repeated);
   if (request.version == 1)
@@ -125,6 +159,7 @@ std::string encode(const Request& request) {
   if (request.to) json.integer("to_ms", request.to->value());
   if (request.results)
     json.array("results_ms", {std::to_string(request.results->back_ms), std::to_string(request.results->window_ms)});
+  if (request.replaced) json.text("import", request.replaced->import).array("periods_ms", period_numbers(*request.replaced));
   json.array("conditions", conditions).raw("first_records", landmarks_json(request.first_records));
   return json.raw("last_records", landmarks_json(request.last_records)).json();
 }
@@ -133,10 +168,11 @@ std::optional<Request> decode_request(std::string_view key, std::string_view val
   JsonTree tree;
   const auto root = tree.object(value);
   const std::int64_t version = tree.integer(root, "version");
-  if (version < 1 || version > everywhere_version || key.empty() || key.size() > 64 || !text::from_hex(key))
+  if (version < 1 || version > replacement_version || key.empty() || key.size() > 64 || !text::from_hex(key))
     return std::nullopt;
   Request request{std::string(key), std::string(tree.text(root, "topic")), std::string(tree.text(root, "salt")), {}};
-  request.version = static_cast<int>(version);
+  request.version = std::min(static_cast<int>(version), everywhere_version);
+  request.has_keys_below = version == keys_below_version;
   request.anywhere = tree.text(root, "anywhere") == "true";
   request.made = root.has("made_ms") ? WallMillis{std::min(tree.integer(root, "made_ms"), span_ms_max)} : at;
   request.repeated = root.has("repeated") && tree.text(root, "repeated") == "true";
@@ -149,12 +185,8 @@ std::optional<Request> decode_request(std::string_view key, std::string_view val
     request.first_records = landmarks_in(tree, tree.text(root, "first_records"));
     request.last_records = landmarks_in(tree, tree.text(root, "last_records"));
   }
-  if (root.has("from_ms")) request.from = WallMillis{tree.integer(root, "from_ms")};
-  if (root.has("to_ms")) request.to = WallMillis{tree.integer(root, "to_ms")};
-  if (root.has("results_ms")) request.results = span_in(tree, tree.text(root, "results_ms"));
-  const auto is_empty = [](const Condition& condition) { return condition.digests.empty(); };
-  if (!tree.sound() || request.conditions.empty() || std::ranges::any_of(request.conditions, is_empty))
-    return std::nullopt;
+  read_periods(tree, root, request);
+  if (!tree.sound() || !has_whole_conditions(request)) return std::nullopt;
   return request;
 }
 

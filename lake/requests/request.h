@@ -1,5 +1,5 @@
 #pragma once
-// What `edgelog lake erase` and the lakes tell each other, in one compacted topic. docs/internals/formats.md has the
+// What `edgelog erase` and the lakes tell each other, in one compacted topic. docs/internals/formats.md has the
 // records. Requests stay there and in each lake, so a table that is rebuilt or restored obeys them too.
 #include <cstdint>
 #include <map>
@@ -45,6 +45,13 @@ struct ResultSpan {
 // Of a request that names an import by its header. A worker before 0.8 would find no row, and call that done.
 inline constexpr int undo_version = 4;
 
+// What `edgelog import --replace` asks for. Each condition names one key, and a row has to meet only one of them, in
+// that condition's period. The import began right after the request's `made`, so it stays, and so do later ones.
+struct ReplacedPast {
+  std::string import;
+  std::vector<std::pair<WallMillis, WallMillis>> periods;  // One for each condition; the end is excluded.
+};
+
 struct Request {
   std::string id;  // The record's key.
   std::string topic;
@@ -59,6 +66,9 @@ struct Request {
   // It names only what happened in [from, to). With either it has version 3, since older workers would erase more.
   std::optional<WallMillis> from = {}, to = {};
   std::optional<ResultSpan> results = {};  // Queries write this topic, so any row may be a result.
+  // Both only with everywhere_version. Such a request is stored with a later one; see versions.h.
+  bool has_keys_below = false;  // A `key` or `device` also names the keys that continue it with a slash.
+  std::optional<ReplacedPast> replaced = {};
 };
 
 struct Reply {

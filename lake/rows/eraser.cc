@@ -45,9 +45,9 @@ bool Reach::has(const Rows& rows, std::size_t row) const {
 
 Eraser::Eraser(std::vector<Erasure> erasures) : erasures_(std::move(erasures)) {
   for (std::size_t i = 0; i < erasures_.size(); ++i)
-    for (const Condition& condition : erasures_[i].request.conditions) {
+    for (std::size_t index = 0; const Condition& condition : erasures_[i].request.conditions) {
       matcher_.add(erasures_[i].request, condition);
-      erasure_of_term_.push_back(i);
+      terms_.push_back({i, index++});
     }
 }
 
@@ -71,9 +71,23 @@ bool Eraser::applies(const Erasure& erasure, const Rows& rows, std::size_t row) 
   return (!request.from || end > request.from->value()) && (!request.to || start - span.back_ms < request.to->value());
 }
 
+// The request is stored after its import, so the reach has that too, and only the arrival tells them apart.
+bool Eraser::is_replaced(const Erasure& erasure, std::size_t term, const Rows& rows, std::size_t row) const {
+  const auto [from, to] = erasure.request.replaced->periods[terms_[term].condition];
+  const auto time_us = rows.cell(fixed::event_time, row);
+  if (!time_us || *time_us / 1000 < from.value() || *time_us / 1000 >= to.value()) return false;
+  if (rows.cell(fixed::arrival_time, row).value_or(0) / 1000 <= erasure.request.made.value()) return true;
+  return !results_.has_import_header(rows, row) &&
+         (erasure.reach.has(rows, row) || results_.has_refill_header(rows, row));
+}
+
 void Eraser::note(Finding finding, const Rows& rows, std::vector<Finding>& findings) const {
-  finding.erasure = erasure_of_term_[finding.hit.term];
-  if (applies(erasures_[finding.erasure], rows, finding.row)) findings.push_back(finding);
+  finding.erasure = terms_[finding.hit.term].erasure;
+  const Erasure& erasure = erasures_[finding.erasure];
+  const bool counts = erasure.request.replaced
+                          ? finding.hit.exact && is_replaced(erasure, finding.hit.term, rows, finding.row)
+                          : applies(erasure, rows, finding.row);
+  if (counts) findings.push_back(finding);
 }
 
 void Eraser::search_column(std::size_t index, const Column& column, const Rows& rows, std::vector<Finding>& findings) {
@@ -104,6 +118,7 @@ void Eraser::search_keys(const Rows& rows, std::vector<Finding>& findings) {
 
 Eraser::Match Eraser::match_of(std::span<const Finding> findings, const Rows& rows) const {
   const Request& request = erasures_[findings[0].erasure].request;
+  if (request.replaced) return Match::named;
   std::set<std::size_t> met, met_outside_lists;
   std::map<std::size_t, std::map<std::uint32_t, std::set<std::size_t>>> in_lists;  // By column and element.
   for (const Finding& finding : findings) {
@@ -123,7 +138,17 @@ Eraser::Match Eraser::match_of(std::span<const Finding> findings, const Rows& ro
   return exact.size() == met.size() ? Match::named : Match::loose;
 }
 
+void Eraser::note_named(std::span<const Finding> findings) {
+  const Request& request = erasures_[findings[0].erasure].request;
+  ++found_[request.id].rows;
+  namings_.emplace_back(findings[0].row, &request);
+  for (const Finding& finding : findings)
+    if (finding.hit.exact || request.anywhere)
+      met_hashes_.insert(request.conditions[terms_[finding.hit.term].condition].digests[finding.hit.digest].hash);
+}
+
 std::vector<Eraser::Match> Eraser::find(const Columns& columns, const Rows& rows) {
+  namings_.clear();
   matcher_.use(columns);
   results_ = ResultColumns(columns);
   std::vector<Finding> findings;
@@ -140,7 +165,7 @@ std::vector<Eraser::Match> Eraser::find(const Columns& columns, const Rows& rows
         std::find_if(from, findings.end(), [&](const Finding& next) { return group_of(next) != group_of(*from); });
     const Match match = match_of({from, to}, rows);
     matches[from->row] = std::max(matches[from->row], match);
-    if (match == Match::named) ++found_[erasures_[from->erasure].request.id].rows;
+    if (match == Match::named) note_named({from, to});
     if (match == Match::loose) loose.push_back(reason_for_loose<Finding>({from, to}));
     from = to;
   }

@@ -62,11 +62,12 @@ void add_paths_named(const std::string& name, const Columns& columns, std::set<s
 }  // namespace
 
 void Matcher::add(const Request& request, const Condition& condition) {
-  for (const auto& [length, hash] : condition.digests) {
+  for (std::uint32_t index = 0; const auto& [length, hash] : condition.digests) {
     lengths_.insert(length);
-    by_salt_[request.salt][hash].push_back(terms_.size());
+    by_salt_[request.salt][hash].emplace_back(terms_.size(), index++);
   }
-  terms_.push_back({text::lower_case(condition.field), request.version == 1});
+  terms_.push_back({text::lower_case(condition.field), request.version == 1,
+                    request.has_keys_below && is_path_field(asked_field(condition))});
 }
 
 void Matcher::use(const Columns& columns) {
@@ -98,26 +99,40 @@ bool Matcher::is_named(std::size_t term, const Spot& spot) const {
 
 void Matcher::match_number(const std::string& plain, const Spot& spot, Hits& hits) {
   if (!lengths_.contains(plain.size())) return;
-  for (const std::size_t term : terms_for(plain))
-    if (terms_[term].is_version_1) hits.insert({term, is_named(term, spot)});
-  for (const std::size_t term : terms_for(same_number + plain)) hits.insert({term, is_named(term, spot), spot.element});
-  for (const std::size_t term : terms_for(similar_number + plain)) hits.insert({term, false});
+  for (const auto& [term, digest] : terms_for(plain))
+    if (terms_[term].is_version_1) hits.insert({term, is_named(term, spot), 0, digest});
+  for (const auto& [term, digest] : terms_for(same_number + plain))
+    hits.insert({term, is_named(term, spot), spot.element, digest});
+  for (const auto& [term, digest] : terms_for(similar_number + plain)) hits.insert({term, false, 0, digest});
 }
 
 void Matcher::match_whole(std::string_view value, const Spot& spot, Hits& hits) {
   if (!lengths_.contains(value.size())) return;
-  for (const std::size_t term : terms_for(value)) hits.insert({term, is_named(term, spot), spot.element});
+  for (const auto& [term, digest] : terms_for(value)) hits.insert({term, is_named(term, spot), spot.element, digest});
   if (const auto folded = caseless(value))
-    for (const std::size_t term : terms_for(*folded)) hits.insert({term, false});
+    for (const auto& [term, digest] : terms_for(*folded)) hits.insert({term, false, 0, digest});
+}
+
+// A device may be named by its whole key too, but the first part of that is a site.
+void Matcher::match_upper_keys(std::string_view text, const Spot& spot, Hits& hits) {
+  for (std::size_t end = text.find('/'); end != std::string_view::npos; end = text.find('/', end + 1)) {
+    if (!lengths_.contains(end)) continue;
+    const bool is_site = spot.path == key_path && end == text.find('/');
+    for (const auto& [term, digest] : terms_for(text.substr(0, end)))
+      if (terms_[term].has_keys_below && is_named(term, spot) &&
+          !(is_site && terms_[term].field.starts_with(device_path)))
+        hits.insert({term, true, spot.element, digest});
+  }
 }
 
 void Matcher::match_text(std::string_view text, const Spot& spot, Hits& hits) {
   match_whole(text, spot, hits);
   if (lengths_.empty() || text.size() <= *lengths_.begin()) return;
+  match_upper_keys(text, spot, hits);
   if (text.starts_with('0') && std::ranges::all_of(text, text::is_digit))  // A reader may pad a card's number.
-    for (const std::size_t term :
+    for (const auto& [term, digest] :
          terms_for(same_number + std::string(text.substr(std::min(text.find_first_not_of('0'), text.size() - 1)))))
-      hits.insert({term, false});
+      hits.insert({term, false, 0, digest});
   const std::vector<bool> edges = word_edges(text);
   for (const std::size_t length : lengths_)
     for (std::size_t at = 0; length < text.size() && at + length <= text.size(); ++at)

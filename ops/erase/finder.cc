@@ -7,7 +7,9 @@
 #include "common/text/event_columns.h"
 #include "common/text/strings.h"
 #include "common/uplink/names.h"
+#include "lake/iceberg/table.h"
 #include "lake/reader/archive.h"
+#include "lake/reader/lost_places.h"
 #include "lake/requests/followed_field.h"
 #include "lake/requests/versions.h"
 #include "lake/rows/fixed_columns.h"
@@ -24,6 +26,7 @@ namespace {
 struct Refused {
   std::string topic, key, value;
   std::string time_ms = {};  // the device's, if only the message tells it
+  bool is_undated = false;   // It may tell one that could not be read.
 };
 
 Refused refused_in(const std::string& letters, const EventView& letter, json::Reader& reader) {
@@ -35,9 +38,10 @@ Refused refused_in(const std::string& letters, const EventView& letter, json::Re
   if (told.has("query")) return {told.text("topic"), whole("key"), whole("value")};
   if (told.has("payload")) refused.value = whole("payload");
   if (told.has("payload_base64")) refused.value = text::from_base64(whole("payload_base64")).value_or("");
-  if (!told.has("stream"))  // An unresolved event has its headers.
-    if (const auto time_ms = time_in_message(refused.value, letter.time_ms, reader))
-      refused.time_ms = std::to_string(*time_ms);
+  if (told.has("stream")) return {told.text("stream"), refused.key, refused.value};  // It has the event's headers.
+  const auto time_ms = time_in_message(refused.value, letter.time_ms, reader);
+  if (time_ms) refused.time_ms = std::to_string(*time_ms);
+  refused.is_undated = !time_ms && may_state_time(refused.value, letter.time_ms);
   return refused;
 }
 
@@ -72,22 +76,12 @@ Result<lake::Reach> reach_of(Cluster& cluster, const lake::Request& request, con
   return reach;
 }
 
-std::vector<RecordPlace> places_of_rows(const lake::Rows& rows) {
-  std::vector<RecordPlace> places;
-  places.reserve(rows.count);
-  for (std::size_t row = 0; row < rows.count; ++row)
-    places.push_back({PartitionIndex{static_cast<std::int32_t>(rows.cell(lake::fixed::partition, row).value_or(0))},
-                      rows.cell(lake::fixed::offset, row).value_or(0),
-                      rows.cell(lake::fixed::arrival_time, row).value_or(-1000) / 1000});
-  return places;
-}
-
 }  // namespace
 
 std::vector<lake::Request> requests_for(const std::string& topic, const std::vector<lake::Request>& all) {
   std::vector<lake::Request> requests;
   for (const lake::Request& request : all)
-    if (request.topic == topic || is_dead_letter_topic(topic)) requests.push_back(request);
+    if (request.topic == topic || (is_dead_letter_topic(topic) && !request.replaced)) requests.push_back(request);
   return requests;
 }
 
@@ -160,30 +154,74 @@ void Finder::add(const EventView& record) {
   Origin& origin = origin_named(refused.topic);
   const auto result = record.from_agent ? std::nullopt : lake::result_in(event);
   maker_.add(event, origin.schema, origin.rows, result ? &*result : nullptr);
-  origin.places.push_back({record.partition, record.offset, record.time_ms, record.producer});
+  origin.candidates.push_back(
+      {{record.partition, record.offset, record.time_ms, record.producer}, refused.topic.empty(), refused.is_undated});
+}
+
+std::vector<Finder::Candidate> Finder::candidates_in(const lake::Rows& rows, AllLostRows lost, std::int64_t stored_ms) {
+  std::vector<Candidate> candidates;
+  candidates.reserve(rows.count);
+  for (std::size_t row = 0; row < rows.count; ++row) {
+    const RecordPlace place{
+        PartitionIndex{static_cast<std::int32_t>(rows.cell(lake::fixed::partition, row).value_or(0))},
+        rows.cell(lake::fixed::offset, row).value_or(0),
+        rows.cell(lake::fixed::arrival_time, row).value_or(-1000) / 1000};
+    candidates.push_back(
+        {.place = place, .is_lost = is_lost(range_of_row(lost, {place.partition.value(), place.offset, stored_ms}))});
+  }
+  return candidates;
+}
+
+// An undo opens the letters of a replay again, and a replacement erases nobody.
+Result<std::set<std::size_t>> Finder::covered_rows(const lake::Eraser& eraser, const lake::Columns& columns,
+                                                   const lake::Rows& rows, const std::vector<Candidate>& candidates) {
+  std::set<std::size_t> covered;
+  for (const auto& [row, request] : eraser.namings()) {
+    if (candidates[row].is_message && request->topic != topic_) {
+      const auto is_its = TAKE(devices_ ? devices_->writes(lake::key_of(rows, row), request->topic) : Result<bool>(false));
+      if (!is_its) continue;
+    }
+    covered.insert(row);
+    if (request->version != lake::undo_version && !request->replaced) add_letter_of(columns, rows, row, found_.letters);
+  }
+  return covered;
+}
+
+Result<bool> Finder::is_hidden(const Candidate& candidate) const {
+  const std::string list = candidate.is_lost ? lost_places_topic(topic_) : topic_;
+  const auto& [partition, offset, time_ms, producer] = candidate.place;
+  const auto may_be_hidden = TAKE(taken_back_.may_have(
+      list, {{partition.value(), partition.value()}, {offset, offset}, {producer.value(), producer.value()}}));
+  return may_be_hidden && taken_back_.has(list, candidate.place);
+}
+
+void Finder::note_shown(const Candidate& candidate, std::string key) {
+  constexpr std::size_t keys_max = 5;
+  const ErasedPlace place{candidate.place.partition.value(), candidate.place.offset, candidate.place.time_ms};
+  (candidate.is_lost ? found_.shown_lost : found_.shown).insert(place);
+  if (candidate.is_undated) found_.undated.insert(place);
+  if (found_.keys.size() < keys_max && std::ranges::count(found_.keys, key) == 0) found_.keys.push_back(std::move(key));
 }
 
 Status Finder::judge(lake::Eraser& eraser, const lake::Columns& columns, const lake::Rows& rows,
-                     const std::vector<RecordPlace>& places) {
-  constexpr std::size_t keys_max = 5, fields_max = 10'000;
-  found_.searched += std::ssize(places);
+                     const std::vector<Candidate>& candidates) {
+  constexpr std::size_t fields_max = 10'000;
+  found_.searched += std::ssize(candidates);
   for (const lake::Column& column : columns)
     if (found_.fields.size() < fields_max)
       found_.fields.insert({text::lower_case(column.name), text::lower_case(column.field)});
   const std::vector<lake::Eraser::Match> matches = eraser.find(columns, rows);
+  const auto covered = TAKE(covered_rows(eraser, columns, rows, candidates));
+  found_.named += std::ssize(covered);
+  if (!covered.empty()) found_.hashes.insert(eraser.met_hashes().begin(), eraser.met_hashes().end());
   for (std::size_t row = 0; row < rows.count; ++row) {
     if (matches[row] == lake::Eraser::Match::none) continue;
-    const auto& [partition, offset, time_ms, producer] = places[row];
-    const auto may_be_hidden = TAKE(taken_back_.may_have(
-        topic_, {{partition.value(), partition.value()}, {offset, offset}, {producer.value(), producer.value()}}));
-    const bool is_named = matches[row] == lake::Eraser::Match::named;
-    found_.named += static_cast<int>(is_named);
-    if (may_be_hidden && taken_back_.has(topic_, places[row])) continue;
-    found_.loose += static_cast<int>(!is_named);
-    if (!is_named) continue;
-    found_.shown.insert({partition.value(), offset, time_ms});
-    const std::string key = lake::key_of(rows, row);
-    if (found_.keys.size() < keys_max && std::ranges::count(found_.keys, key) == 0) found_.keys.push_back(key);
+    const auto is_gone = TAKE(is_hidden(candidates[row]));
+    if (is_gone) continue;
+    if (covered.contains(row))
+      note_shown(candidates[row], lake::key_of(rows, row));
+    else
+      ++(matches[row] == lake::Eraser::Match::named ? found_.foreign : found_.loose);
   }
   return Ok{};
 }
@@ -191,12 +229,13 @@ Status Finder::judge(lake::Eraser& eraser, const lake::Columns& columns, const l
 Status Finder::judge_waiting() {
   for (auto& [name, origin] : std::exchange(origins_, {})) {
     lake::Eraser eraser(std::move(origin.erasures));
-    TRY(judge(eraser, origin.schema.columns(), origin.rows, origin.places));
+    TRY(judge(eraser, origin.schema.columns(), origin.rows, origin.candidates));
   }
   return Ok{};
 }
 
 Status Finder::search_log(Cluster& cluster, std::vector<Range>& ranges, const std::function<bool()>& goes_on) {
+  devices_.emplace(cluster);
   Reader reader = unfiltered_reader(cluster);
   const Reader::Visit visit = [this](const EventView& record) {
     add(record);
@@ -225,7 +264,7 @@ Status Finder::search_late_rows(Cluster& cluster) {
     const auto pieces = TAKE(archive.pieces(file));
     for (const lake::Piece& piece : pieces) {
       const auto rows = TAKE(archive.read(piece, columns));
-      TRY(judge(eraser, archive.columns(), rows, places_of_rows(rows)));
+      TRY(judge(eraser, archive.columns(), rows, candidates_in(rows, archive.lost_rows(), lake::stored_ms_of(file))));
     }
   }
   return Ok{};

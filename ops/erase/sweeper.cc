@@ -4,6 +4,7 @@
 
 #include "common/base/log.h"
 #include "common/text/numbers.h"
+#include "lake/reader/lost_places.h"
 #include "lake/requests/versions.h"
 #include "ops/erase/devices.h"
 #include "ops/kafka/table_writer.h"
@@ -52,7 +53,7 @@ Status Sweeper::load_progress() {
   TRY(Follower(cluster_, watch_topic).read_on([&](const EventView& record) {
     if (!record.key().starts_with(swept_prefix)) return true;
     const Object told = Object::parse(reader, record.value());
-    Progress progress{told.text("basis"), {}, told.is_true("lake"), {}, std::string(record.value())};
+    Progress progress{told.text("basis"), {}, told.is_true("table"), {}, std::string(record.value())};
     for (const json::Value& next : told.array("next", partitions_max))
       progress.next.push_back(text::number_in<std::int64_t>(next.raw));
     progress_.insert_or_assign(std::string(record.key().substr(swept_prefix.size())), std::move(progress));
@@ -62,8 +63,7 @@ Status Sweeper::load_progress() {
   return Ok{};
 }
 
-Status Sweeper::list(const std::string& topic, const Finder& finder) {
-  const ErasedPlaces& places = finder.found().shown;
+Status Sweeper::list(const std::string& topic, const ErasedPlaces& places) {
   if (places.empty()) return Ok{};
   if (const Status listed = list_erased_places(cluster_, topic, places); !listed)
     return Error{listed.error().code,
@@ -81,7 +81,8 @@ Status Sweeper::sweep_log(const std::string& topic, const std::vector<lake::Eras
   Finder finder(cluster_.options(), topic, erasures);
   const Instant until = io::boottime_now() + sweep_time_max;
   TRY(finder.search_log(cluster_, ranges, [until] { return io::boottime_now() < until; }));
-  TRY(list(topic, finder));
+  TRY(list(topic, finder.found().shown));
+  TRY(hide_letters(cluster_, finder.found().letters));
   for (std::size_t i = 0; i < ranges.size(); ++i) progress.next[i] = ranges[i].from;
   return Ok{};
 }
@@ -96,7 +97,8 @@ Status Sweeper::sweep_lake(const std::string& topic, const std::vector<lake::Era
   lakes_due_[topic] = io::boottime_now() + lake_retry_period;
   Finder finder(cluster_.options(), topic, erasures);
   TRY(finder.search_late_rows(cluster_));
-  TRY(list(topic, finder));
+  TRY(list(topic, finder.found().shown));
+  TRY(list(lost_places_topic(topic), finder.found().shown_lost));
   progress.has_searched_lake = true;
   return Ok{};
 }
@@ -128,7 +130,7 @@ Status Sweeper::save_progress() {
   saving_due_ = io::boottime_now() + progress_period;
   TableWriter writer(cluster_, watch_topic);
   for (auto& [topic, progress] : progress_) {
-    const std::string value = fmt::format(R"({{"v":1,"basis":"{}","next":[{}],"lake":{}}})", progress.basis,
+    const std::string value = fmt::format(R"({{"v":1,"basis":"{}","next":[{}],"table":{}}})", progress.basis,
                                           fmt::join(progress.next, ","), progress.has_searched_lake);
     if (std::exchange(progress.saved, value) != value) writer.put(std::string(swept_prefix) + topic, value);
   }

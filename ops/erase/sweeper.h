@@ -30,7 +30,7 @@ class Sweeper {
   Status sweep(const Topic& topic, const std::vector<lake::Request>& requests);
   Status sweep_log(const std::string& topic, const std::vector<lake::Erasure>& erasures, Progress& progress);
   Status sweep_lake(const std::string& topic, const std::vector<lake::Erasure>& erasures, Progress& progress);
-  Status list(const std::string& topic, const Finder& finder);
+  Status list(const std::string& topic, const ErasedPlaces& places);
   Status forget_due_devices(const std::vector<lake::Request>& requests);
   Status save_progress();
 

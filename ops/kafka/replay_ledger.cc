@@ -126,7 +126,7 @@ ReplayStanding ReplayLedger::standing_in(const Listing& listing) const {
     return {is_of_mapping(listing.reader) ? State::open : State::in_doubt};
   const auto failure = answer->second.outcome->failures.find(listing.place);
   if (failure == answer->second.outcome->failures.end()) return {State::replayed};
-  return {State::failed, failure->second};
+  return {failure->second == ReplayFailure::ignored ? State::replayed : State::failed, failure->second};
 }
 
 // A sink's database is not restored with the log, and its mark tells of a request that the list lacks.

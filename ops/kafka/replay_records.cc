@@ -18,7 +18,7 @@ namespace edgelog::ops {
 namespace {
 
 constexpr std::array replay_kind_names{"query", "sink", "mapping"};
-constexpr std::array replay_failure_names{"missing", "rejected", "too_late", "unsupported", "not_read"};
+constexpr std::array replay_failure_names{"missing", "rejected", "too_late", "unsupported", "not_read", "ignored"};
 
 json::Builder replay_record(const ReplayReader& reader, std::int64_t id) {
   json::Builder record;

@@ -55,6 +55,7 @@ enum class ReplayFailure : std::uint8_t {
   too_late,     // The results that it belongs to can no longer be corrected.
   unsupported,  // This reader cannot take a record out of order, such as a query with previous().
   not_read,     // The reader no longer reads the topic.
+  ignored,      // A mapping has made no event of it. It counts as replayed, but another mapping may take it.
 };
 
 struct ReplayOutcome {

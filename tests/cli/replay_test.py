@@ -194,6 +194,19 @@ class Mappings(Replays):
         result = self.replay('--mapping', self.fixed)
         self.assertEqual((result['events'], self.cards()), (1, ['C2']))
 
+    def test_a_letter_that_one_mapping_ignores_is_offered_to_another_and_goes_with_its_event(self) -> None:
+        self.begin()
+        self.refuse([{'evt': 20, 'badge': 'C1'}, {'evt': 20, 'badge': 'C2'}])
+        wrong = self.folder / 'wrong.toml'
+        wrong.write_text('mapping = 1\nname = "wrong"\n[[topic]]\npattern = "gate/{device}"\nignore = true\n')
+        self.assertEqual([self.replay('--mapping', wrong)['ignored'] for _ in range(2)], [2, 0])
+        self.assertEqual(self.listed_letters(), 0)
+        self.fixed.write_text(FIXED.replace('field = "card"', 'field = "badge"'))
+        self.assertEqual([self.replay('--mapping', self.fixed)['events'] for _ in range(2)], [2, 0])
+        self.succeed('erase', 'doors', '--where', 'card=C1', '--yes')
+        letters = self.succeed('consume', 'edgelog.dead-letters', '--values')
+        self.assertEqual(('C1' in letters, 'C2' in letters), (False, True))
+
     def test_the_events_reach_queries_tables_and_webhooks(self) -> None:
         self.begin()
         self.start_query('sql = "SELECT key, card FROM doors"\nfrom.doors = { card = "text" }\nto = "entries"\n')

@@ -22,7 +22,7 @@ def test_scenario(world: Connectors, scenario: Callable[..., None]) -> None:
     scenario(world, SqliteFile(world.folder / 'sink.db'))
 
 
-def test_the_files_lose_the_value_but_not_for_a_request_to_the_lake(world: Connectors) -> None:
+def test_the_files_lose_the_value_also_by_lake_erase(world: Connectors) -> None:
     database = SqliteFile(world.folder / 'sink.db')
     world.create('doors')
     world.produce('doors', [entry(0, CARD), entry(1, 'Yp-17'), entry(2, 'x')])
@@ -31,4 +31,4 @@ def test_the_files_lose_the_value_but_not_for_a_request_to_the_lake(world: Conne
     world.run('lake', 'erase', 'doors', '--where', 'card=Yp-17', '--lake', 'all', '--yes')
     erase(world, 'doors', '--where', f'card={CARD}')
     stored = b''.join(file.read_bytes() for file in world.folder.glob('sink.db*'))
-    assert (CARD.encode() in stored, b'Yp-17' in stored, numbers(database, 'doors')) == (False, True, [1, 2])
+    assert (CARD.encode() in stored, b'Yp-17' in stored, numbers(database, 'doors')) == (False, False, [2])

@@ -1,6 +1,7 @@
 """`edgelog erase` takes a person from each of edgelog's readers, with or without a lake, and nobody else."""
 
 import json
+import re
 import sqlite3
 import time
 from contextlib import closing
@@ -37,7 +38,8 @@ class Erase(UnionTest):
         world.produce('climate', entries(['Zq-17', 'Zq-170', 'Zq-18', 'Zq-19']))
         world.produce('climate', [{'key': 'north/hall', 'value': '{"n":4,"note":"found Zq-17"}'}])
         self.assertEqual(self.numbers(), [0, 1, 2, 3, 4])
-        cards = ['--field', 'card', '--values-file', write_text(self.folder / 'cards.txt', '\ufeffZq-17\r\n\r\nZq-18\r\n')]
+        listed = write_text(self.folder / 'cards.txt', '\ufeffName;Card\r\n"Doe, J";"Zq-17"\r\n\r\nRoe;Zq-18\r\nPoe;Zq-81\r\n')
+        cards = ['--field', 'card', '--values-file', listed]
         self.assertIn('would lose 2 of 5 events', world.edgelog('erase', 'climate', *cards, '--dry-run'))
         self.assertNotEqual(world.run('erase', 'climate', *cards).returncode, 0)
         mistyped = world.run('erase', 'climate', '--where', 'crad=Zq-17', '--yes')
@@ -46,6 +48,7 @@ class Erase(UnionTest):
 
         said = self.erase(*cards)
         self.assertIn('Erased 2 events of climate', said)
+        self.assertEqual(re.findall('Found no .*', said), [f'Found no event with the card "Zq-81" ({listed}:5).'])
         self.assertRegex(said, r'2 hidden events in the log of climate.*after 20\d\d-')
         self.assertRegex(said, r'1 event of climate with the value in another field.*--anywhere')
         self.assert_readers_find([1, 3, 4])
@@ -55,6 +58,76 @@ class Erase(UnionTest):
         self.assertEqual((self.consumed('edgelog.undone'), self.numbers()), (places, [1, 3, 4]))
         self.assertNotIn('Zq-1', repr([places, self.consumed(REQUESTS), world.trail()]))
         world.await_entry(action='erase', topic='climate', detail='edgelog erase finished')
+
+    def test_conditions_that_nothing_can_meet_and_unclear_lists_are_refused(self):
+        self.world.produce('climate', entries(['A', 'B']))
+
+        def listing(name, text):
+            return '--field', 'card', '--values-file', write_text(self.folder / name, text)
+
+        for words, says in (
+            (('--where', 'card=A', '--where', 'Card=B'), 'two conditions on Card'),
+            (('--where', 'site=south', '--where', 'key=north/hall'), 'key and site contradict'),
+            (('--where', 'device=attic', '--where', 'key=north/hall'), 'key and device contradict'),
+            (('--where', 'key=north/*'), 'without a final *'),
+            (listing('wide', 'A\nB,C\n'), 'wide:2: expected one value'),
+            (listing('open', '"A\nB\n'), 'open:1: a quote is not closed'),
+        ):
+            done = self.world.run('erase', 'climate', *words, '--yes')
+            self.assertEqual((done.returncode, says in done.stderr), (2, True), done.stderr)
+        self.assertIn('Erased 2 events', self.erase(*listing('saved', '"A";\n="B";\n')))
+
+    def test_a_key_takes_its_rooms_from_the_log_and_the_lake_and_a_site_leaves_all_topics(self):
+        world = self.world
+        keys = ['north/flat-2', 'north/flat-2/bath', 'north/flat-20', 'south/flat-2/bath']
+        self.archive([{'key': key, 'value': json.dumps({'n': n})} for n, key in enumerate(keys)])
+        world.produce('doors', [{'key': key, 'value': json.dumps({'n': n})} for n, key in enumerate(keys)])
+        world.edgelog('topic', 'create', 'edgelog.pipeline', '--partitions', '1', '--compact', '--if-absent')
+        self.assertIn('devices.csv', self.erase('--where', 'key=north/flat-2'))
+        self.assert_readers_find([2, 3])
+        world.edgelog('erase', '*', '--where', 'site=north', '--yes')
+        self.assertEqual((self.numbers(), self.consumed('doors')), ([3], [{'n': 3}]))
+
+    def test_a_date_is_the_sites_and_is_refused_where_zones_differ(self):
+        world, midnight_ms = self.world, 1_709_247_600_000  # 1 March 2024 in Amsterdam
+        world.start_gateway(['north'])
+        world.start_agent('north')
+        until(lambda: world.run('losses', '--site', 'north').returncode == 0, 'the site is known')
+        world.edgelog('topic', 'create', 'edgelog.sites', '--compact', '--if-absent', '--partitions', '1')
+
+        def label(site, zone):
+            labels = json.dumps({'v': 1, 'labels': {'zone': zone}})
+            world.edgelog('produce', 'edgelog.sites', '--key', f'labels/{site}', lines=labels + '\n')
+
+        def counted(*words):
+            return world.run('erase', 'climate', *words, '--to', '2024-03-01', '--dry-run', '--json', TZ='UTC')
+
+        world.edgelog('topic', 'set', 'climate', '--retention', 'unlimited', '--yes')
+        world.produce('climate', entries('A', timestamp=midnight_ms - 1) + entries('A', 1, timestamp=midnight_ms))
+        label('north', 'Europe/Amsterdam')
+        self.assertEqual(json.loads(counted('--where', 'card=A').stdout)['events'], 1)
+        label('south', 'America/Lima')
+        self.assertEqual(json.loads(counted('--where', 'key=north/hall').stdout)['events'], 1)
+        shown = world.run('consume', 'climate', '--key', 'north', '--from', '2024-03-01', '--values', TZ='UTC')
+        self.assertEqual([json.loads(line)['n'] for line in shown.stdout.splitlines()], [1])
+        asked = json.loads(world.run('losses', '--site', 'north', '--from', '2024-03-01', '--json', TZ='UTC').stdout)
+        self.assertEqual(asked['from_ms'], midnight_ms)
+        for refused in (counted('--where', 'card=A'), world.run('consume', 'climate', '--from', '2024-03-01')):
+            self.assertEqual((refused.returncode, 'different time zones' in refused.stderr), (2, True), refused.stderr)
+
+    def test_a_place_in_the_restored_log_hides_no_row_that_the_log_has_lost(self):
+        world = self.world
+        lake = self.archive(entries('C', timestamp=EARLIER_MS))
+        backup = world.back_up()
+        world.produce('climate', entries('B', 1, timestamp=EARLIER_MS))
+        lake.catch_up('climate')
+        lake.process.stop()
+        world.restore(backup, '--yes', in_place=True)
+        lake.start()
+        world.produce('climate', entries('A', 2, timestamp=EARLIER_MS))  # It gets the offset and the time of B.
+        until(lambda: sorted(row['n'] for row in world.ask('SELECT n FROM climate')) == [0, 1, 2], 'the lake gives the lost row')
+        self.erase('--where', 'card=A')
+        self.assertEqual(sorted(row['n'] for row in world.ask('SELECT n FROM climate')), [0, 1])
 
     def test_a_late_event_leaves_the_lake_and_the_readers_but_the_next_holder_stays(self):
         world = self.world
@@ -107,17 +180,34 @@ class Erase(UnionTest):
             self.assertEqual('hash' in read.stdout, user == 'watch', user)
         self.assertEqual(world.edgelog('consume', 'climate', user='bi'), '')
 
-    def test_a_period_takes_a_dead_letter_by_the_time_in_its_message_and_lists_the_rest(self):
+    def test_the_refused_message_of_another_topics_device_stays_and_is_listed(self):
+        world, letter = self.world, json.dumps({'agent': 'north', 'payload': '{"card":"A"}'})
+        world.produce('climate', entries(['A']))
+        world.produce('doors', [{'key': 'north/lift', 'value': '{}'}])
+        world.edgelog('topic', 'create', 'edgelog.dead-letters', '--partitions', '1', '--if-absent')
+        world.produce('edgelog.dead-letters', [{'key': key, 'value': letter} for key in ('north/hall', 'north/lift', 'north')])
+        self.assertIn('2 refused messages in edgelog.dead-letters with the value', self.erase('--where', 'card=A'))
+        shown = world.edgelog('consume', 'edgelog.dead-letters', '--json').splitlines()
+        self.assertEqual([json.loads(line)['key'] for line in shown], ['north/lift', 'north'])
+
+    def test_a_period_takes_a_dead_letter_by_the_time_in_its_message_and_fails_for_an_unclear_one(self):
         world, march_s = self.world, 1_709_287_200
         world.produce('climate', entries(['A']))
         taken = [{'at': march_s * 1000}, {'data': {'eventTime': '2024-03-01T10:00:00+01:00'}}, {'ts': march_s}]
-        spared = [{'at': march_s + 40 * 86_400}, {'serial': march_s}, {'at': march_s, 'time': march_s + 40 * 86_400}]
+        spared = [
+            {'at': march_s + 40 * 86_400},
+            {'c': 21.5},
+            {'when': '1.3.2024 10:00'},
+            {'at': march_s, 'time': march_s + 40 * 86_400},
+        ]
         letters = [{'agent': 'north', 'payload': json.dumps({'card': 'A'} | more)} for more in taken + spared]
         world.edgelog('topic', 'create', 'edgelog.dead-letters', '--partitions', '1', '--if-absent')
         world.produce('edgelog.dead-letters', [{'key': 'north/hall', 'value': json.dumps(one)} for one in letters])
-        said = self.erase('--where', 'card=A', '--from', '2024-02-20', '--to', '2024-03-10')
+        done = world.run('erase', 'climate', '--where', 'card=A', '--from', '2024-02-20', '--to', '2024-03-10', '--yes')
         self.assertEqual(self.consumed('edgelog.dead-letters'), letters[len(taken) :])
-        self.assertRegex(said, '3 dead letters in edgelog.dead-letters with the value, .*without --from and --to')
+        self.assertRegex(done.stdout, '2 dead letters in edgelog.dead-letters with the value, .*without --from and --to')
+        self.assertEqual(done.returncode, 1)
+        self.assertIn('2 dead letters in edgelog.dead-letters with the value may be from the period', done.stderr)
         self.assertNotIn('dead letters in', self.erase('--where', 'card=A'))
         self.assertEqual(self.consumed('edgelog.dead-letters'), [])
 

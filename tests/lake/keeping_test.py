@@ -44,7 +44,7 @@ class Keeping(LakeTest):
         self.assertIn('6 rows; sent 2 files', self.lake_command(worker, 'copy', copy))
         self.assertIn('sent 0 files', self.lake_command(worker, 'copy', copy))
         self.lake_command(worker, 'copy', self.lake / 'inside', code=2)
-        self.assertIn(f'The copy in {copy} has', self.lake_command(worker, 'erase', 'doors', '--where', 'n=4', '--yes'))
+        self.assertIn(f"The lake's copy in {copy}:", self.lake_command(worker, 'erase', 'doors', '--where', 'n=4', '--yes'))
         for n in range(6, 15):
             self.send('doors', numbered([n], timestamp=now))
             self.await_rows('doors', n)
@@ -152,7 +152,7 @@ class Keeping(LakeTest):
         self.assertEqual(self.values('doors'), [1], 'the lake that is known obeys all the same')
 
     @pytest.mark.full
-    def test_a_request_survives_a_restore_and_spares_a_later_topic(self):
+    def test_a_request_survives_a_restore_and_spares_the_events_of_a_later_topic(self):
         worker = self.begin(numbered([1, 7]))
         backup = self.folder / 'backup'
         self.assertEqual(self.edgelog('backup', backup, '--root', self.folder).returncode, 0)
@@ -176,7 +176,7 @@ class Keeping(LakeTest):
         self.assertEqual((repeated.returncode, self.values('doors')), (0, [1, 7]), repeated.stderr)
 
         worker.process.stop()
-        self.create_again('doors', numbered([7] * 5, timestamp=1_700_000_000_000))
+        self.create_again('doors', numbered([7] * 5))
         shutil.rmtree(self.place('doors').path)
         worker.start()
         self.await_rows('doors', 5)

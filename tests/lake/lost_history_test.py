@@ -111,7 +111,7 @@ class History(UnionTest):
         self.fetch(younger)
         younger.start()
         [aside] = younger.folder.glob('.replaced-*')
-        self.assertIn(f'may still have the rows, so delete it: {aside}/topics/climate', erase())
+        self.assertIn(f'set aside in {aside}/topics/climate: delete that folder', erase())
         shutil.rmtree(aside)
         self.assertNotIn('set aside', erase())
 

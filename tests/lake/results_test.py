@@ -228,12 +228,11 @@ class Erasure(WithQueries):
         self.badge(MARCH, 'p1')
         self.badge(MARCH + HOUR, 'p1', 'p2')
         self.badge(int(time.time() * 1000), 'p1')
-        self.assertIn(
-            'The table attendance has results that come from these events, and was not named',
-            self.lake_command(worker, 'erase', 'doors', '--where', 'person=p1', '--dry-run'),
-        )
-        said = self.lake_command(worker, 'erase', 'doors', 'recent', *tables, '--where', 'person=p1', '--yes')
+        said = self.lake_command(worker, 'erase', 'doors', '--where', 'person=p1', '--dry-run')
+        self.assertIn('also covers results of attendance', said)
         self.assertIn('windows that begin up to 1h later', said)
+        said = self.lake_command(worker, 'erase', 'doors', '--where', 'person=p1', '--yes', '--wait', '3s', code=1)
+        self.assertIn('has not computed its results again', said)
         self.badge(int(time.time() * 1000) + 2000, 'p3')
         streams.start()
         for table, last in (('attendance', (1, 'p2')), ('passed', 'p3'), ('plain', 'p3'), ('recent', 'p3')):
@@ -263,7 +262,8 @@ class Erasure(WithQueries):
             (('named', '--where', 'name=Ada', '--to', '1h'), 'results after the period stay'),
         ):
             self.assertIn(says, self.lake_command(worker, 'erase', *words, '--dry-run'))
-        self.assertNotIn('future', self.lake_command(worker, 'erase', 'named', '--where', 'person=p2', '--yes'))
+        self.assertNotIn('future', self.lake_command(worker, 'erase', 'named', '--where', 'person=p2', '--dry-run'))
+        self.lake_command(worker, 'erase', 'named', '--where', 'person=p2', '--yes')
         self.lake_command(worker, 'erase', 'named', '--where', 'name=Ada', '--yes')
         self.lake_command(worker, 'erase', 'last', '--where', 'person=p1', '--yes')
         later = int(time.time() * 1000) + 1

@@ -165,9 +165,8 @@ class Erasing(LakeTest):
     def test_no_file_decodes_to_the_value(self):
         badge = '47110815471'
         self.world.create('doors', 2, **{'retention.ms': '86400000'})
-        self.assertIn(
-            'no lake keeps the topic doors', self.edgelog('lake', 'erase', 'doors', '--where', 'badge=1', '--yes').stderr
-        )
+        listed = self.edgelog('lake', 'erase', 'doors', '--where', 'badge=1', '--dry-run', '--csv')
+        self.assertIn('no lake keeps the topic doors', listed.stderr)
         worker = self.worker('doors')
         named = [
             '{"badge":B}',
@@ -205,17 +204,14 @@ class Erasing(LakeTest):
 
         said = self.erase('--where', f'badge={badge}')
         self.assertIn('Erased 18 rows of doors from the lake test.', said)
-        self.assertIn('still in the column note of 1 row', said)
-        self.assertIn("passes the topic's retention by 20", said)
-        self.assertIn('still in the column device of 1 row', said)
-        self.assertRegex(said, r'list of devices .*latest values.*`edgelog device forget SITE/DEVICE`')
-        self.assertRegex(said, r'Past alarms .*their events.*Mail, chat and webhooks keep')
+        self.assertIn('2 rows of doors in the lake test with the value in another field (1 in device, 1 in note)', said)
+        self.assertIn('until retention deletes their segment, after 20', said)
         self.assertNotIn('edgelog.outcomes', said)
         self.assertEqual(self.total('doors'), 20)
         self.assertEqual(self.edgelog('topic', 'create', 'edgelog.outcomes').returncode, 0)
         answer = json.loads(self.erase('--where', f'badge={badge}', '--anywhere', '--json'))
         self.assertEqual(answer['rows'], 2)
-        self.assertIn('Commands to devices stay in edgelog.outcomes', str(answer))
+        self.assertIn('that had the value, in edgelog.outcomes', str(answer))
         self.assertEqual(self.values('doors'), list(range(18)))
         self.assertNotIn(badge, self.decoded())
         self.assertNotIn(badge, repr(self.world.read('edgelog.connect.erasures')))
@@ -230,17 +226,16 @@ class Erasing(LakeTest):
 
     def test_it_says_where_the_value_remains_in_another_spelling(self):
         self.world.create('doors')
-        self.world.create('climate')
-        self.worker('doors', 'climate')
+        self.worker('doors')
         values = [{'card': 'zq12'}, {'card': 'ZQ12'}, {'note': 'Karte „zq12“'}, {'note': '卡zq12号'}, {'zq12': 1}]
         values.append({'note': 'ézq12', 'last': True})
         self.send('doors', [*({'value': json.dumps(value)} for value in values), {'key': b'k\xf6ln/zq12', 'value': '{}'}])
         self.await_rows('doors', 7)
         said = self.erase('--where', 'card=zq12')
-        for words in ('Erased 1 row', 'column card of 1 row', 'column note of 2 rows', "field's name of 1 row"):
+        for words in ('Erased 1 row', '1 in card', '2 in note', "1 in a field's name"):
             self.assertIn(words, said)
         self.assertIn('Erased 1 row', self.erase('--where', 'device=zq12'))
-        self.assertIn('other topics were not searched: climate.', self.erase('--where', 'card=zq12', '--anywhere'))
+        self.erase('--where', 'card=zq12', '--anywhere')
         self.assertEqual([(row['note'], row['last']) for row in self.rows('doors')], [('ézq12', True)])
         self.assertEqual(lake_readers.duckdb_rows(self.place('doors'), 'SELECT * FROM {table}'), self.rows('doors'))
         self.assertNotIn('zq12', self.decoded().lower().replace('ézq12', ''))

@@ -224,7 +224,9 @@ class WithLake(Nights):
 
     def test_the_copy_follows_an_erasure_but_no_loss(self):
         self.back_up()
-        self.assertIn(f'The copy in {self.disk}', self.lake_command(self.writer, 'erase', 'doors', '--where', 'n=1', '--yes'))
+        self.assertIn(
+            f"The lake's copy in {self.disk}", self.lake_command(self.writer, 'erase', 'doors', '--where', 'n=1', '--yes')
+        )
         self.back_up()
         self.writer.process.stop()
         uuid = self.metadata('doors')['table-uuid']

@@ -5,6 +5,7 @@
 #include "common/base/prng.h"
 #include "lake/parquet/writer.h"
 #include "lake/requests/exact_numbers.h"
+#include "lake/requests/versions.h"
 #include "tests/unit/lake/tables/memory_bucket.h"
 
 namespace edgelog::lake {
@@ -159,6 +160,31 @@ void expect_exactly(const std::map<std::string, std::string>& conditions, const 
   Texts all = named;
   all.insert(all.end(), others.begin(), others.end());
   EXPECT_EQ(left_by(all, *decode_request("01", encode(request))), others) << conditions.begin()->first;
+}
+
+Texts keys_left_by(const std::string& field, const std::string& value, bool has_keys_below) {
+  Request request{"01", "t", "salt", {{field, digests_of("salt", value)}}};
+  request.version = everywhere_version;
+  request.has_keys_below = has_keys_below;
+  Sheet sheet({});
+  const Texts keys{"ams/flat-2", "ams/flat-2/bath", "ams/flat-20", "rot/ams"};
+  for (const std::string& key : keys)
+    sheet.maker.add({0, static_cast<std::int64_t>(sheet.rows.count), 1, key, "{}"}, sheet.schema, sheet.rows);
+  Eraser({{*decode_request("01", encode(request)), {.all_rows = true}}}).erase(sheet.schema.columns(), sheet.rows);
+  Texts left;
+  for (const std::int64_t offset : sheet.rows.cells(fixed::offset).values)
+    left.push_back(keys[static_cast<std::size_t>(offset)]);
+  return left;
+}
+
+TEST(LakeEraser, AKeyIncludesThoseBelowItUnlessTheRequestIsOlder) {
+  const Texts neighbours{"ams/flat-20", "rot/ams"};
+  EXPECT_EQ(keys_left_by("key", "ams/flat-2", true), neighbours);
+  EXPECT_EQ(keys_left_by("device", "flat-2", true), neighbours);
+  EXPECT_EQ(keys_left_by("key=key,flat", "ams/flat-2", true), neighbours);
+  EXPECT_EQ(keys_left_by("key", "ams", true), Texts{"rot/ams"});
+  EXPECT_EQ(keys_left_by("device", "ams", true), (Texts{"ams/flat-2", "ams/flat-2/bath", "ams/flat-20"}));
+  EXPECT_EQ(keys_left_by("key", "ams/flat-2", false), (Texts{"ams/flat-2/bath", "ams/flat-20", "rot/ams"}));
 }
 
 TEST(LakeEraser, TakesOnlyTheNamedPathAndComparesTextAsText) {

@@ -1,0 +1,110 @@
+"""`edgelog import --replace` puts a file's rows in the place of the stored events, for every reader."""
+
+import json
+import time
+
+from procs import write_text
+
+from tests.lake.running import DAY_MS, Queries, Sink, timed
+from tests.lake.union import Lake
+from tests.lake.union_test import UnionTest
+from tests.support.harness import until
+
+DAY = (int(time.time() * 1000) // DAY_MS - 3) * DAY_MS
+HALL, LAMP, ATTIC = 'north/hall', 'north/hall/lamp', 'north/attic'
+
+
+def reading(key, hour, c):
+    return timed(key, DAY + hour * 3_600_000 + 250, None, c=c, rh=40)
+
+
+class Replace(UnionTest):
+    def replace(self, file, *words):
+        return self.world.run('import', file, '--site', 'north', '--topic', 'climate', '--replace', *words)
+
+    def assert_replaces(self, file):
+        done = self.replace(file, '--yes')
+        self.assertEqual(done.returncode, 0, done.stdout + done.stderr)
+        return done.stdout
+
+    def export(self, name, columns, where="key = 'north/hall'"):
+        sql = f'SELECT device, event_time, {columns} FROM climate WHERE {where}'
+        return write_text(self.folder / name, self.world.edgelog('query', sql, '--csv'))
+
+    def asked(self):
+        return sorted((row['key'], row['c']) for row in self.world.ask('SELECT key, c FROM climate'))
+
+    def test_the_rows_take_the_place_of_each_devices_period_everywhere(self):
+        world = self.world
+        lake = Lake(world, 'years', ['climate']).start()
+        world.produce('climate', [reading(key, hour, 68) for key in (HALL, LAMP, ATTIC) for hour in (1, 2, 3)])
+        queries, fields = Queries(world, 'climate'), 'from.climate.c = "integer"'
+        queries.add(
+            'days', 'SELECT key, sum(c) AS c FROM climate GROUP BY key', fields, 'window = "1d"', 'zone = "UTC"', 'early = "1s"'
+        )
+        queries.add('copied', 'SELECT key, c FROM climate', fields)
+        queries.restart()
+        queries.await_results('days', 'c', {(key, DAY): 204 for key in (HALL, LAMP, ATTIC)})
+        sink = Sink(world, 'out-copied', events='climate')
+
+        def assert_all_have(hall, attic):
+            wanted = sorted([(HALL, c) for c in hall] + [(ATTIC, c) for c in attic] + [(LAMP, 68)] * 3)
+            self.assertEqual(self.asked(), wanted)
+            for table in ('events', 'results'):
+                until(
+                    lambda table=table: sorted(sink.rows('key, c', table)) == wanted,
+                    lambda table=table: sink.rows('key, c', table),
+                )
+            queries.await_results('days', 'c', {(HALL, DAY): sum(hall), (ATTIC, DAY): sum(attic), (LAMP, DAY): 204})
+
+        assert_all_have([68] * 3, [68] * 3)
+        lake.catch_up('climate')
+        where = "key = 'north/hall' AND hour(event_time) < 3 OR key = 'north/attic' AND hour(event_time) = 3"
+        where = where.replace('hour(event_time)', f'(time_ms - {DAY}) / 3600000')
+        right = self.export('right.csv', '(c - 32) * 5 / 9.0 AS c, rh', where)
+        self.assertIn('c: now 68 to 68, mean 68, sum 204; then 20 to 20', self.replace(right, '--dry-run').stdout)
+        self.assertEqual(self.replace(right).returncode, 2)  # Nobody has agreed.
+        self.assert_replaces(right)
+        assert_all_have([20, 20, 68], [68, 68, 20])
+        ends = world.ends('climate')
+        self.assertIn('nothing left to import', self.assert_replaces(right))
+        self.assertEqual(world.ends('climate'), ends)
+
+        self.assert_replaces(self.export('wrong.csv', 'c + 1 AS c, rh'))
+        self.assert_replaces(right)
+        assert_all_have([20, 20, 69], [68, 68, 20])
+        lake.catch_up('climate')
+        lake.await_offer('climate')
+        world.trim('climate')
+        assert_all_have([20, 20, 69], [68, 68, 20])
+
+    def test_it_loses_no_field_and_brings_nobody_back(self):
+        world = self.world
+        world.produce('climate', [reading(HALL, 1, 68), reading(HALL, 2, 77)])
+        self.assertIn('have the field rh, which the file lacks', self.replace(self.export('a.csv', 'c'), '--yes').stderr)
+        whole = self.export('b.csv', 'c, rh')
+        self.assertEqual(self.replace(whole, '--drop', 'rh', '--dry-run').returncode, 0)
+        world.edgelog('erase', 'climate', '--where', 'c=77', '--yes')
+        self.assertIn('will drop 1 of 2 events, because an erasure', self.replace(whole, '--yes').stderr)
+        self.assertEqual(self.asked(), [(HALL, 68)])
+
+    def test_it_waits_for_what_the_site_has_not_delivered(self):
+        world = self.world
+        world.start_gateway(['north'])
+        agent = world.start_agent('north')
+        until(lambda: world.run('losses', '--site', 'north').returncode == 0, 'the site is known')
+        agent.kill()
+        row = json.dumps({'time': int(time.time() * 1000) + 1, 'device': 'hall', 'c': 20})
+        self.assertIn('may still deliver events', self.replace(write_text(self.folder / 'now.json', row + '\n'), '--yes').stderr)
+
+    def test_it_cannot_be_undone_and_a_restore_asks_for_the_file(self):
+        world = self.world
+        world.produce('climate', [reading(HALL, 1, 68)])
+        backup, right = world.back_up(), self.export('right.csv', '20 AS c, rh')
+        self.assert_replaces(right)
+        undone = world.run('import', '--undo', json.loads(world.edgelog('import', '--list', '--json'))['id'], '--yes')
+        self.assertIn('an undo would leave none', undone.stderr)
+        self.assertRegex(world.restore(backup, '--yes', in_place=True), 'Events of climate .* LOST the import')
+        self.assertEqual(world.edgelog('consume', 'climate'), '')
+        self.assert_replaces(right)
+        self.assertEqual(self.asked(), [(HALL, 20)])
