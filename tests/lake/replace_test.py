@@ -91,9 +91,9 @@ class Replace(UnionTest):
     def test_it_waits_for_what_the_site_has_not_delivered(self):
         world = self.world
         world.start_gateway(['north'])
-        agent = world.start_agent('north')
+        world.start_agent('north')
         until(lambda: world.run('losses', '--site', 'north').returncode == 0, 'the site is known')
-        agent.kill()
+        world.agents['north'].kill()
         row = json.dumps({'time': int(time.time() * 1000) + 1, 'device': 'hall', 'c': 20})
         self.assertIn('may still deliver events', self.replace(write_text(self.folder / 'now.json', row + '\n'), '--yes').stderr)
 
