@@ -83,7 +83,8 @@ Status EraseCommand::check_fields(const Lakes& lakes, const std::string& topic, 
     if (!table->second) return Ok{};
     fields.insert(table->second->begin(), table->second->end());
   }
-  if (fields.empty() || in_log.named > 0 || call_.has("anywhere") || is_dead_letter_topic(topic) || takes_all_topics_) return Ok{};
+  if (fields.empty() || in_log.named > 0 || call_.has("anywhere") || is_dead_letter_topic(topic) || takes_all_topics_)
+    return Ok{};
   for (const auto& [id, earlier] : lakes.topic().requests())  // It may have taken the only events with the field.
     for (const lake::Condition& condition : earlier.conditions)
       if (earlier.topic == topic)
@@ -140,7 +141,8 @@ Result<std::vector<std::string>> EraseCommand::preview_everywhere(Lakes& lakes, 
 
 Status EraseCommand::show_preview(const std::vector<std::string>& lines) const {
   if (call_.has("dry-run"))
-    return print_lines(lines, {{"events", previewed_events_}, {"rows", previewed_.named}, {"elsewhere", previewed_.loose}});
+    return print_lines(lines,
+                       {{"events", previewed_events_}, {"rows", previewed_.named}, {"elsewhere", previewed_.loose}});
   if (!call_.has("yes"))
     for (const std::string& line : lines) tell(printable(line));
   return Ok{};
@@ -223,7 +225,8 @@ Status EraseCommand::follow_into_copied_rows(const Lakes& lakes) {
 
 lake::Request EraseCommand::replacement_request(const Lakes& lakes, const Replacement& replacement,
                                                 const std::string& topic) const {
-  lake::Request request{importing::replacement_request_id(replacement.past.import, topic), topic, salt_for(lakes, topic), {}};
+  lake::Request request{
+      importing::replacement_request_id(replacement.past.import, topic), topic, salt_for(lakes, topic), {}};
   request.version = lake::everywhere_version;
   request.made = replacement.made;
   request.from = from_;

@@ -1,7 +1,8 @@
 #pragma once
 // One run of `edgelog erase`, `edgelog import --undo` or `edgelog import --replace`. They differ in their requests. All
 // then hide the events from edgelog's readers, wait for lakes, queries and sinks, and end with a checked list.
-// erase_requests.cc has the flags and the requests, erase.cc the preview, and erase_finish.cc what follows the requests.
+// erase_requests.cc has the flags and the requests, erase.cc the preview, and erase_finish.cc what follows the
+// requests.
 #include "cli/backup/destination.h"
 #include "cli/commands/call.h"
 #include "cli/erase/conditions.h"

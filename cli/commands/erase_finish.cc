@@ -30,7 +30,8 @@ std::pair<std::int64_t, std::string> loose_rows_in(const lake::Reply& reply) {
   std::vector<std::string> parts;
   for (const auto& [column, rows] : reply.elsewhere) {
     sum += rows;
-    parts.push_back(fmt::format("{} in {}", count_text(rows), column == lake::column_names ? "a field's name" : column));
+    parts.push_back(
+        fmt::format("{} in {}", count_text(rows), column == lake::column_names ? "a field's name" : column));
   }
   return {sum, joined(parts)};
 }
@@ -64,7 +65,9 @@ Result<backup::Destination> EraseCommand::store_beside_backups() {
   return backup::store_beside_backups(call_.cluster(), root);
 }
 
-Status EraseCommand::hide_events() { return erasing::hide_events(call_.cluster(), {requests_, starts_, letters_}, hidden_); }
+Status EraseCommand::hide_events() {
+  return erasing::hide_events(call_.cluster(), {requests_, starts_, letters_}, hidden_);
+}
 
 Status EraseCommand::forget_devices() {
   const auto devices = TAKE(erasing::find_erased_devices(call_.cluster(), requests_));
@@ -109,7 +112,8 @@ void EraseCommand::add_outcome(const Lakes& lakes, const erasing::QueryOutcome& 
 
 void EraseCommand::await_sinks() {
   erasing::SinkSearch search{tables_, {}};
-  if (act_ == Act::erasure) std::ranges::move(letter_topics(call_.cluster(), tables_), std::back_inserter(search.topics));
+  if (act_ == Act::erasure)
+    std::ranges::move(letter_topics(call_.cluster(), tables_), std::back_inserter(search.topics));
   std::ranges::transform(requests_, std::back_inserter(search.ids), &lake::Request::id);
   search.undoes_replay = std::ranges::any_of(withdrawals_, text::is_replay_import, &erasing::Withdrawal::import);
   erasing::SinkOutcomes sinks = erasing::await_sinks(call_.cluster(), search, timeout_);
@@ -222,7 +226,11 @@ Status EraseCommand::print_list(std::int64_t events) const {
   lines.insert(lines.end(), checked_.begin(), checked_.end());
   add_remainder_lines(remainders_, erasing::Remainder::End::by_itself, lines);
   const std::int64_t steps = add_remainder_lines(remainders_, erasing::Remainder::End::by_step, lines);
-  return print_lines(lines, {{"events", events}, {"rows", erased_rows_}, {"steps", steps}, {"elsewhere", loose_rows_}, {"in_log_until_ms", in_log_until_ms_}});
+  return print_lines(lines, {{"events", events},
+                             {"rows", erased_rows_},
+                             {"steps", steps},
+                             {"elsewhere", loose_rows_},
+                             {"in_log_until_ms", in_log_until_ms_}});
 }
 
 // A step that fails stops no other.

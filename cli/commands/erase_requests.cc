@@ -157,8 +157,7 @@ std::string EraseCommand::salt_for(const Lakes& lakes, const std::string& table)
 }
 
 lake::Request EraseCommand::request_for(const Lakes& lakes, const std::string& table) const {
-  lake::Request request{
-      text::hex(sasl::random_bytes(8)), table, salt_for(lakes, table), {}, call_.has("anywhere")};
+  lake::Request request{text::hex(sasl::random_bytes(8)), table, salt_for(lakes, table), {}, call_.has("anywhere")};
   request.version = lake::everywhere_version;
   request.has_keys_below = std::ranges::any_of(conditions_, lake::is_path_field, &Where::field);
   request.from = from_;
@@ -228,8 +227,7 @@ const lake::Request& EraseCommand::request_of(const Lakes::Awaited& table) const
   return *std::ranges::find(requests_, table.id, &lake::Request::id);
 }
 
-Result<Matches> EraseCommand::show_matches(Lakes& lakes, const Lakes::Awaited& table,
-                                           std::vector<std::string>& lines) {
+Result<Matches> EraseCommand::show_matches(Lakes& lakes, const Lakes::Awaited& table, std::vector<std::string>& lines) {
   constexpr std::size_t examples_max = 5;
   const auto store = TAKE(open_files(lakes, table.lake));
   std::vector<std::string> named, loose;
@@ -246,9 +244,10 @@ Result<Matches> EraseCommand::show_matches(Lakes& lakes, const Lakes::Awaited& t
   lines.push_back(fmt::format("The lake {} would erase {} of {}{}{}", table.lake, plural(matches->named, "row"),
                               table.table, period_phrase(), named.empty() ? "." : ", such as:"));
   lines.insert(lines.end(), named.begin(), named.end());
-  for (const auto& [column, rows] : matches->loose_by_column) 
+  for (const auto& [column, rows] : matches->loose_by_column)
     lines.push_back(fmt::format("The value would stay in {} of {}; --anywhere erases those too.",
-                                column == lake::column_names ? "a field's name" : "the column " + column, plural(rows, "row")));
+                                column == lake::column_names ? "a field's name" : "the column " + column,
+                                plural(rows, "row")));
   lines.insert(lines.end(), loose.begin(), loose.end());
   return matches;
 }

@@ -145,8 +145,15 @@ importing::FileOptions import_file_options(const Call& call, const std::string& 
 
 importing::ImportOptions import_options(const Call& call, const std::string& path) {
   const bool makes_total = call.has("total") || call.has("beside") || call.has("takes-over");
-  return {import_file_options(call, path), call.text("site"), call.text("topic"), call.text("overlap"), call.has("again"),
-          makes_total, call.has("anyway"), call.has("beside"), call.texts("takes-over")};
+  return {import_file_options(call, path),
+          call.text("site"),
+          call.text("topic"),
+          call.text("overlap"),
+          call.has("again"),
+          makes_total,
+          call.has("anyway"),
+          call.has("beside"),
+          call.texts("takes-over")};
 }
 
 void show_import_preview(const Call& call, const std::string& line) {

@@ -18,13 +18,15 @@ Status check_replace_flags(const Call& call) {
   return Ok{};
 }
 
-// Events that are still on their way would stand beside the new ones.
-Status check_delivered(Call& call, importing::Period period) {
+// Events that are still on their way would stand beside the new ones. An agent that has never said how far it is
+// complete, as one that only drains its input, has passed the period if an event of that arrived after its end.
+Status check_delivered(Call& call, importing::Period period, const importing::PastFigures& stored) {
   const auto fleet = TAKE(call.survey({.fleet = true, .history = true, .losses = false}));
   if (!fleet.unreadable.empty()) return Error{Code::io, "cannot tell whether the site has delivered this period"};
   const Building* const site = find_named(fleet.buildings, call.text("site"));
   if (site == nullptr) return Ok{};
   const auto coverage = TAKE(read_coverage(call.cluster(), *site, {period.first_ms, period.last_ms + 1}));
+  if (coverage.complete_until_ms == unknown && stored.arrivals.last_ms > period.last_ms) return Ok{};
   const auto pending = std::ranges::find(coverage.periods, Covered::pending, &CoveredPeriod::state);
   if (pending == coverage.periods.end()) return Ok{};
   return Error{Code::io,
@@ -36,7 +38,7 @@ Status check_delivered(Call& call, importing::Period period) {
 Status preview_replacement(Call& call, std::deque<importing::Import>& files, const importing::ReplacedEvents& events,
                            const importing::ReplacementPlan& plan) {
   TRY(check_keeps_fields(plan, events.file.options()));
-  TRY(check_delivered(call, events.file.findings().period));
+  TRY(check_delivered(call, events.file.findings().period, plan.stored));
   files[0].replace_as(plan.id);
   TRY(files[0].look_at_log(call.cluster(), files));
   for (const auto& lines :
@@ -80,8 +82,9 @@ Status carry_out_replacement(Call& call, importing::Import& import, const import
   TRY(EraseCommand(call).replace_past(replacement));
   const auto past = TAKE(read_stored_past(call.cluster(), events, plan.id));
   if (past.others.events == 0) return Ok{};
-  return Error{Code::io, fmt::format("the replacement is not complete, so repeat this command: these periods have got {}",
-                                     plural(past.others.events, "other event"))};
+  return Error{Code::io,
+               fmt::format("the replacement is not complete, so repeat this command: these periods have got {}",
+                           plural(past.others.events, "other event"))};
 }
 
 }  // namespace
@@ -94,8 +97,9 @@ Status import_replace(Call& call) {
   TRY(import.look_at_file());
   const importing::ReplacedEvents events{call.text("site"), call.text("topic"), import.file()};
   if (const std::size_t devices = events.file.findings().devices.size(); devices > importing::ImportRecord::devices_max)
-    return Error{Code::invalid,
-                 fmt::format("--replace takes up to 1,000 devices, but the file has {}; divide it with --where", devices)};
+    return Error{
+        Code::invalid,
+        fmt::format("--replace takes up to 1,000 devices, but the file has {}; divide it with --where", devices)};
   call.bulk = true;
   TRY(call.connect());
   TRY(call.cluster().topic(events.topic));

@@ -43,12 +43,14 @@ std::vector<ListRow> rows_of_list(std::string_view text) {
     for (const ListRow& row : rows) all += row.cells.size();
     return std::pair(rows.empty() ? 0 : rows[0].cells.size(), all);
   };
-  return std::ranges::max({rows_of_list(text, ','), rows_of_list(text, ';'), rows_of_list(text, '\t')}, {}, cell_counts);
+  return std::ranges::max({rows_of_list(text, ','), rows_of_list(text, ';'), rows_of_list(text, '\t')}, {},
+                          cell_counts);
 }
 
 // A spreadsheet keeps zeros as ="0012", and an export puts an apostrophe before what looks like a formula.
 std::string plain_cell(std::string_view cell) {
-  if (cell.size() > 3 && cell.starts_with("=\"") && cell.ends_with('"')) return std::string(cell.substr(2, cell.size() - 3));
+  if (cell.size() > 3 && cell.starts_with("=\"") && cell.ends_with('"'))
+    return std::string(cell.substr(2, cell.size() - 3));
   const bool is_guarded = cell.size() > 1 && cell[0] == '\'' && std::string_view("=+-@").contains(cell[1]);
   return std::string(cell.substr(is_guarded ? 1 : 0));
 }
@@ -57,7 +59,8 @@ std::string plain_cell(std::string_view cell) {
 Status check_quotes(std::string_view text, const std::string& name) {
   for (std::size_t line = 1; !text.empty(); ++line) {
     const std::string_view row = text::take_until(text, '\n');
-    if (std::ranges::any_of(std::string_view(",;\t"), [row](char each) { return csv::quote_is_open(row, {each, true}); }))
+    if (std::ranges::any_of(std::string_view(",;\t"),
+                            [row](char each) { return csv::quote_is_open(row, {each, true}); }))
       return Error{Code::invalid, fmt::format("{}:{}: a quote is not closed in its line", name, line)};
   }
   return Ok{};

@@ -11,8 +11,7 @@
 namespace edgelog::ops::erasing {
 namespace {
 
-Result<Found> search_letters(Cluster& cluster, const std::string& topic,
-                                         const std::vector<lake::Request>& requests) {
+Result<Found> search_letters(Cluster& cluster, const std::string& topic, const std::vector<lake::Request>& requests) {
   const auto erasures = TAKE(with_reach_in_log(cluster, topic, requests));
   auto ranges = TAKE(whole_log(cluster, topic));
   Finder finder(cluster.options(), topic, erasures);
@@ -40,7 +39,8 @@ Result<std::int64_t> count_doubtful(Cluster& cluster, const std::string& topic, 
 
 std::string step_for_letters(const std::string& topic) {
   return fmt::format(
-      "if `edgelog consume {0}` shows that they are this person's, repeat the command for {0} alone, without --from and "
+      "if `edgelog consume {0}` shows that they are this person's, repeat the command for {0} alone, without --from "
+      "and "
       "--to",
       topic);
 }

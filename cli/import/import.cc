@@ -283,12 +283,13 @@ Status Import::Run::check_erasures() {
   const std::int64_t dropped = erased.count();
   if (dropped == 0) return Ok{};
   const std::string what = fmt::format("{} will drop {} of {}, because an erasure of {} names them",
-                                       target.lakes.empty() ? "readers" : "lake",
-                                       count_text(dropped), plural(counts.wanted(), "event"), options.topic);
+                                       target.lakes.empty() ? "readers" : "lake", count_text(dropped),
+                                       plural(counts.wanted(), "event"), options.topic);
   if (!options.anyway)
     return Error{Code::exists,
                  fmt::format("the {}; see `edgelog lake erasures`. Leave those rows out; to correct readings that are "
-                             "still stored, use --replace instead of an erasure. To import the file as it is, add --anyway; Kafka clients then "
+                             "still stored, use --replace instead of an erasure. To import the file as it is, add "
+                             "--anyway; Kafka clients then "
                              "get those events too",
                              what)};
   say(fmt::format("The {}.", what));

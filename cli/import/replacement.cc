@@ -196,13 +196,15 @@ std::vector<std::string> describe_replacement(const ReplacementPlan& plan, const
                                 numbers_text(plan.in_file, field)));
   for (const auto& [device, own] : plan.in_file.fields)
     if (!plan.stored.fields.contains(device))
-      lines.push_back(fmt::format(R"(The device "{}" has no stored event in its period, so its rows are only added.)", device));
+      lines.push_back(
+          fmt::format(R"(The device "{}" has no stored event in its period, so its rows are only added.)", device));
   lines.emplace_back(
       "Alarms, queries with previous(), webhooks, tables of latest rows and viewers who are limited to agents skip "
       "imports. They would lose the stored events, and not get the new ones.");
   lines.push_back(fmt::format(
       "To keep the stored events, first run: edgelog query 'SELECT * FROM \"{}\"' --from {} --to {} --csv > old.csv",
-      events.topic, text::format_iso8601(WallMillis{period.first_ms}), text::format_iso8601(WallMillis{period.last_ms + 1})));
+      events.topic, text::format_iso8601(WallMillis{period.first_ms}),
+      text::format_iso8601(WallMillis{period.last_ms + 1})));
   return lines;
 }
 

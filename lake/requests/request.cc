@@ -159,7 +159,8 @@ std::string encode(const Request& request) {
   if (request.to) json.integer("to_ms", request.to->value());
   if (request.results)
     json.array("results_ms", {std::to_string(request.results->back_ms), std::to_string(request.results->window_ms)});
-  if (request.replaced) json.text("import", request.replaced->import).array("periods_ms", period_numbers(*request.replaced));
+  if (request.replaced)
+    json.text("import", request.replaced->import).array("periods_ms", period_numbers(*request.replaced));
   json.array("conditions", conditions).raw("first_records", landmarks_json(request.first_records));
   return json.raw("last_records", landmarks_json(request.last_records)).json();
 }

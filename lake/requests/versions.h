@@ -5,7 +5,8 @@
 
 namespace edgelog::lake {
 
-// Of `edgelog lake erase` in 0.10. The lake also drops the events that arrived before the request and are delivered after it.
+// Of `edgelog lake erase` in 0.10. The lake also drops the events that arrived before the request and are delivered
+// after it.
 inline constexpr int late_version = 5;
 // Of `edgelog erase`. The list of devices and the tables that sinks have created obey it too.
 inline constexpr int everywhere_version = 6;

@@ -16,7 +16,8 @@ namespace edgelog::ops::erasing {
 namespace {
 
 bool names_only_keys(const lake::Request& request) {
-  return request.version == lake::everywhere_version && !request.replaced && std::ranges::all_of(request.conditions, lake::is_met_in_key);
+  return request.version == lake::everywhere_version && !request.replaced &&
+         std::ranges::all_of(request.conditions, lake::is_met_in_key);
 }
 
 // Judges a key as if it were an event without fields.

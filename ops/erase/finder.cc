@@ -178,7 +178,8 @@ Result<std::set<std::size_t>> Finder::covered_rows(const lake::Eraser& eraser, c
   std::set<std::size_t> covered;
   for (const auto& [row, request] : eraser.namings()) {
     if (candidates[row].is_message && request->topic != topic_) {
-      const auto is_its = TAKE(devices_ ? devices_->writes(lake::key_of(rows, row), request->topic) : Result<bool>(false));
+      const auto is_its =
+          TAKE(devices_ ? devices_->writes(lake::key_of(rows, row), request->topic) : Result<bool>(false));
       if (!is_its) continue;
     }
     covered.insert(row);

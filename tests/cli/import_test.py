@@ -174,6 +174,6 @@ class NoNews(harness.TestCase):
         world.produce('entries', [('ams/back', {'n': -2})])
         until(lambda: all(-2 in rows for rows in (self.lake(), self.table('every'), self.table('latest'))), 'all have read on')
         self.assertEqual(set(self.lake()), {2, 3, -2})
-        self.assertEqual(set(self.table('latest')), {-1, -2})
+        self.assertEqual(set(self.table('latest')), {-2})
         for rows in (self.lake(), self.table('every')):
             self.assertRegex(str(rows[2]), '^2005-07-24.00:02')

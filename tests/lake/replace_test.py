@@ -59,8 +59,8 @@ class Replace(UnionTest):
 
         assert_all_have([68] * 3, [68] * 3)
         lake.catch_up('climate')
-        where = "key = 'north/hall' AND hour(event_time) < 3 OR key = 'north/attic' AND hour(event_time) = 3"
-        where = where.replace('hour(event_time)', f'(time_ms - {DAY}) / 3600000')
+        third_ms = DAY + 3 * 3_600_000
+        where = f"key = 'north/hall' AND time_ms < {third_ms} OR key = 'north/attic' AND time_ms > {third_ms}"
         right = self.export('right.csv', '(c - 32) * 5 / 9.0 AS c, rh', where)
         self.assertIn('c: now 68 to 68, mean 68, sum 204; then 20 to 20', self.replace(right, '--dry-run').stdout)
         self.assertEqual(self.replace(right).returncode, 2)  # Nobody has agreed.
