@@ -134,6 +134,8 @@ Result<std::vector<std::string>> EraseCommand::preview_everywhere(Lakes& lakes, 
     lines.insert(lines.end(), of_sinks->begin(), of_sinks->end());
   else
     lines.push_back("Sinks would delete these events too, and could not be listed: " + of_sinks.error().what);
+  // A login that may not manage users can still see the preview.
+  if (const auto of_logins = erasing::preview_logins(call_.cluster())) lines.append_range(*of_logins);
   for (const std::string& topic : named) TRY(check_fields(lakes, topic, found[topic]));
   lines.append_range(notes_on_unmet_values());
   return lines;
