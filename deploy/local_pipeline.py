@@ -7,6 +7,7 @@ import contextlib
 import csv
 import json
 import os
+import shlex
 import shutil
 import sqlite3
 import subprocess
@@ -190,30 +191,28 @@ class Pipeline:
         if done.returncode:
             raise Trouble(f'cannot make a CA for the pipeline: {done.stderr.strip()}')
 
-    def write_sites(self) -> Path:
-        """Without bundles, because these sites read their mappings from the folder."""
+    def write_sites(self) -> None:
+        """Without bundles, because these sites read theirs from the folder."""
         columns = sorted({name for labels in self.labels.values() for name in labels})
         with (self.directory / 'sites.csv').open('w', newline='') as file:
             table = csv.DictWriter(file, ['agent', 'bundle', *columns])
             table.writeheader()
             table.writerows({'agent': agent, **labels} for agent, labels in (self.labels or {'home': {}}).items())
-        return self.directory / 'sites.csv'
+
+    def apply_command(self) -> list[str | Path]:
+        places: list[str | Path] = [self.folder, '--root', self.directory, '--sites', self.directory / 'sites.csv']
+        return [self.bin / 'edgelog', 'apply', *places, *self.login('admin')]
 
     def apply(self, seconds: float) -> None:
         """A job that fails is no reason to stop: its database may come later, and supervise() reports on it."""
-        words: list[str | Path] = [
-            'apply',
-            self.folder,
-            '--root',
-            self.directory,
-            '--sites',
-            self.write_sites(),
-            '--wait',
-            f'{seconds:.0f}s',
-        ]
-        command = [self.bin / 'edgelog', *words, '--timeout', '30s', *self.login('admin'), *([] if os.isatty(0) else ['--yes'])]
-        if subprocess.run(command, stdout=2, check=False).returncode == EXIT_WRONG_FOLDER:
-            raise Trouble(f'--pipeline: {self.folder} was not applied')
+        self.write_sites()
+        flags = ['--wait', f'{seconds:.0f}s', '--timeout', '30s', *([] if os.isatty(0) else ['--yes'])]
+        if subprocess.run([*self.apply_command(), *flags], stdout=2, check=False).returncode == EXIT_WRONG_FOLDER:
+            raise Trouble(f'--pipeline: {self.folder} was not applied; correct it, or start afresh with another --data')
+
+    def say_how_to_edit(self) -> None:
+        if self.is_applied:
+            say(f'after an edit of fleet/ or of a connection, start again; apply any other with: {shlex.join(map(str, self.apply_command()))}')
 
     def start(self, seconds: float = 60) -> None:
         self.directory.mkdir(exist_ok=True)

@@ -1,8 +1,10 @@
 """What `./run up --pipeline` must know of a folder before its programs start. They explain a file that is wrong."""
 
 import csv
+import json
 import re
 import tomllib
+from dataclasses import dataclass
 from pathlib import Path
 from typing import Any
 
@@ -28,8 +30,9 @@ def check(folder: Path) -> None:
 
 
 def connectors_of(folder: Path) -> list[dict[str, Any]]:
-    settings = settings_in(folder / 'connect.toml')
-    return [table for kind in ('sink', 'source', 'lake') for table in tables_in(settings.get(kind))]
+    further = [path for path in folder.glob('connect/**/*.toml') if '/.' not in str(path.relative_to(folder))]
+    files = [settings_in(path) for path in (folder / 'connect.toml', *further)]
+    return [table for settings in files for kind in ('sink', 'source', 'lake') for table in tables_in(settings.get(kind))]
 
 
 def connections_of(folder: Path) -> list[str]:
@@ -48,6 +51,11 @@ def uses_lake(folder: Path) -> bool:
     return any('lake' in topic for topic in tables_in(settings_in(folder / 'topics.toml')))
 
 
+def plain_cell(cell: str) -> str:
+    """Without the apostrophe with which `edgelog pull` keeps a spreadsheet from seeing a formula."""
+    return re.sub(r"^'(?=[-+=@])", '', cell.strip())
+
+
 def sites_of(folder: Path) -> dict[str, dict[str, str]]:
     """The cells of fleet/sites.csv, by agent."""
     try:
@@ -56,27 +64,64 @@ def sites_of(folder: Path) -> dict[str, dict[str, str]]:
     except (OSError, IndexError, csv.Error):
         return {}
     sites = [
-        {name.strip().lower(): cell.strip() for name, cell in zip(header, row, strict=False) if cell.strip()} for row in rows
+        {name.strip().lower(): plain_cell(cell) for name, cell in zip(header, row, strict=False) if cell.strip()} for row in rows
     ]
     return {site.pop('agent'): site for site in sites if 'agent' in site}
 
 
-def mapping_of(folder: Path, agent: str) -> Path | str:
-    """A file, the name of a mapping that ships, or nothing. An agent without a row gets the first row's."""
+@dataclass
+class Bundle:
+    """What a site on this machine takes of its bundle. It has one input, at addresses of its own."""
+
+    mapping: Path | str = ''  # a file, or the name of a mapping that ships
+    input_keys: str = ''  # further lines of the [[input]] table
+    subscribes: bool = False  # Only such an input has filters.
+    streams: str = ''  # [stream.NAME] tables
+    other_inputs: tuple[str, ...] = ()
+
+
+def toml_lines(table: dict[str, Any]) -> str:
+    return ''.join(f'{json.dumps(key)} = {json.dumps(value, ensure_ascii=False, default=str)}\n' for key, value in table.items())
+
+
+def with_cells(value: object, cells: dict[str, str]) -> object:
+    """Replaces each ${COLUMN}."""
+    if isinstance(value, list):
+        return [with_cells(item, cells) for item in value]
+    return re.sub(r'\$\{([^}]*)\}', lambda column: cells.get(column[1].lower(), ''), value) if isinstance(value, str) else value
+
+
+def mapping_in(bundle: Path, name: str) -> Path | str:
+    if not name.endswith('.toml'):
+        return name
+    return bundle / name if (bundle / name).exists() or not (bundle.parent / name).exists() else bundle.parent / name
+
+
+def bundle_of(folder: Path, agent: str) -> Bundle:
+    """An agent without a row gets the first row's."""
     if (folder / 'mapping.toml').exists():
-        return folder / 'mapping.toml'
+        return Bundle(folder / 'mapping.toml')
     sites = sites_of(folder)
-    site = sites.get(agent) or next(iter(sites.values()), {})
-    bundle = folder / 'fleet' / site.get('bundle', '')
-    for table in tables_in(settings_in(bundle / 'bundle.toml').get('input')):
-        if name := re.sub(r'\$\{(\w+)\}', lambda column: site.get(column[1].lower(), ''), str(table.get('mapping', ''))):
-            return bundle / name if name.endswith('.toml') else name
-    return ''
+    cells = sites.get(agent, next(iter(sites.values()), {})) | {'agent': agent}
+    place = folder / 'fleet' / cells.get('bundle', '')
+    settings = settings_in(place / 'bundle.toml')
+    inputs = [{key: with_cells(value, cells) for key, value in table.items()} for table in tables_in(settings.get('input'))]
+    first, *others = sorted(inputs, key=lambda table: 'mapping' not in table) or [{}]
+    streams = settings['stream'] if isinstance(settings.get('stream'), dict) else {}
+    return Bundle(
+        mapping=mapping_in(place, str(first.get('mapping', ''))),
+        input_keys=toml_lines({key: first[key] for key in ('time_zone', 'filters') if key in first}),
+        subscribes='filters' in first,
+        streams=''.join(
+            f'[stream.{json.dumps(topic)}]\n{toml_lines(table)}' for topic, table in streams.items() if isinstance(table, dict)
+        ),
+        other_inputs=tuple(str(table.get('name', '')) for table in others),
+    )
 
 
 def topics_of_agents(folder: Path, agents: list[str]) -> list[str]:
     """For --topics. Those that a mapping names in full exist from the start, unless topics.toml has them."""
-    files = [mapping for agent in agents if isinstance(mapping := mapping_of(folder, agent), Path)]
+    files = [mapping for agent in agents if isinstance(mapping := bundle_of(folder, agent).mapping, Path)]
     rules = [rule for file in files for rule in tables_in(settings_in(file).get('topic'))]
     streams = {str(event.get('stream', '')) for rule in rules for event in tables_in(rule.get('event'))}
     names = sorted(

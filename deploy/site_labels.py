@@ -5,8 +5,9 @@ import json
 import os
 import subprocess
 import zoneinfo
+from pathlib import Path
 
-from procs import wait_until
+from procs import wait_until, write_text
 from security import Security
 
 
@@ -22,6 +23,15 @@ def machine_zone() -> str:
         return zone_name((os.environ.get('TZ') or os.path.realpath('/etc/localtime')).rpartition('zoneinfo/')[2].lstrip(':'))
     except argparse.ArgumentTypeError:
         return 'UTC'
+
+
+def kept_zones(path: Path, agents: list[str], chosen: str | None) -> dict[str, str]:
+    """The zone of each agent, for where sites.csv names none. `path` keeps them, since another zone would move its days."""
+    zones: dict[str, str] = json.loads(path.read_text()) if path.exists() else {}
+    zones |= {agent: chosen or zones.get(agent) or machine_zone() for agent in agents}
+    if agents:
+        write_text(path, json.dumps(zones))
+    return zones
 
 
 def labels_of(agent: str, zone: str, given: dict[str, str]) -> dict[str, str]:

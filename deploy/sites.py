@@ -122,9 +122,11 @@ def row_mapping(recording: str) -> str:
 class Site:
     """Agent number k with its own Mosquitto. `streams` are [stream.NAME] tables as TOML. Devices connect to mqtt_port:
     the agent's, which passes everything to Mosquitto, or with `subscribe` Mosquitto's own. The agent's way to the cloud
-    is a Link, unless `link` is False. With a `users_file`, the agent answers devices itself, and Mosquitto is not started."""
+    is a Link, unless `link` is False. With a `users_file`, the agent answers devices itself, and Mosquitto is not started.
+    `input_keys` are further lines of its [[input]] table."""
 
-    def __init__(self, stack, k, agent, mapping, site, streams='', more='', subscribe=False, link=True, users_file=None):
+    def __init__(self, stack, k, agent, mapping, site, streams='', more='', subscribe=False, link=True, users_file=None,
+                 input_keys=''):
         self.users_file = users_file
         self.k, self.agent_id, self.stack = k, agent, stack
         self.data = stack.data / agent
@@ -135,7 +137,7 @@ class Site:
         conf = mosquitto.write_site(self.data / 'mosquitto', self.server_port)['conf']
         self.mosquitto = Process(f'{agent}-mosquitto', [find_mosquitto(), '-c', conf], stack.logs / f'{agent}-mosquitto.log')
         server = f'"none"\nusers_file = "{users_file}"' if users_file else f'"127.0.0.1:{self.server_port}"'
-        source = f'name = "site"\nmapping = "{mapping}"\n' + (
+        source = f'name = "site"\nmapping = "{mapping}"\n{input_keys}' + (
             f'kind = "mqtt"\nhost = "127.0.0.1"\nport = {self.server_port}' if subscribe else
             f'kind = "mqtt-proxy"\nlisten = "127.0.0.1:{self.mqtt_port}"\nserver = {server}')
         config = agent_config(self.data / 'agent.toml', stack, agent, k, self.data / 'log',

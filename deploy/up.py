@@ -19,7 +19,7 @@ their passwords' files. People can stay signed in, and each site has a name and 
 With --lake, a lake keeps climate, energy and water for ten years, as on a new server. Its ports are +802 and +803.
 
 With --pipeline FOLDER, it starts both workers and runs `edgelog apply FOLDER`. The first site of fleet/sites.csv starts
-with its bundle's mapping. Each connection NAME is the SQLite file DATA/pipeline/NAME.db, which NAME.sql fills once, unless
+with its bundle. Each connection NAME is the SQLite file DATA/pipeline/NAME.db, which NAME.sql fills once, unless
 --connections has it. The workers' ports are +804 and +805, and a killed one is restarted after 5 s.
 With --quick, it uses the demo's unoptimised programs, so after ./run demo nothing is compiled.
 
@@ -49,7 +49,7 @@ from console import CONSOLE_PORT, WATCH_PORT, Console, Watch
 from flags import BROKERS, number, words
 from procs import ROOT, Ports, Stack, Trouble, check_free, json_line, programs, say
 from security import Security
-from site_labels import label_sites, labels_of, machine_zone, zone_name
+from site_labels import kept_zones, label_sites, labels_of, zone_name
 from sites import Site
 
 TOPICS = 'door-motion:3,climate:3,other:3,events:3,*'
@@ -84,8 +84,9 @@ def arguments():
                         help="apply this pipeline's folder; examples/pipeline is one")
     parser.add_argument('--connections', type=lambda text: Path(text).absolute(), metavar='DIR',
                         help="with --pipeline: a folder with a NAME.toml for each connection that is not to be SQLite")
-    parser.add_argument('--zone', type=zone_name, default=machine_zone(),
-                        help="with --secure or --pipeline: the time zone of sites that have none (default: this machine's)")
+    parser.add_argument('--zone', type=zone_name,
+                        help='with --secure or --pipeline: the time zone of sites that have none (default: the one that '
+                        "they had in --data, else this machine's)")
     parser.add_argument('--gateways', type=number(1, 16), default=1, help='how many gateways share the work')
     parser.add_argument('--workers', type=words(*BROKERS), default=[],
                         help='HOST:PORT,... of each edgelog-connect and edgelog-streams that the console shall show')
@@ -122,10 +123,14 @@ def cluster(args, bin_dir, folder, security):
     return Brokers(bin_dir, folder, folder / 'logs', args.base_port, nodes=args.nodes, security=security)
 
 
-def mapping_of(args: argparse.Namespace, site: str) -> Path | str:
+def local_site(args: argparse.Namespace, stack: Stack, k: int, name: str) -> Site:
+    bundle = pipeline_folder.bundle_of(args.pipeline, name) if args.pipeline else pipeline_folder.Bundle()
     if args.mapping:
-        return Path(args.mapping).absolute() if Path(args.mapping).is_file() else str(args.mapping)
-    return (args.pipeline and pipeline_folder.mapping_of(args.pipeline, site)) or 'json'
+        bundle.mapping = Path(args.mapping).absolute() if Path(args.mapping).is_file() else str(args.mapping)
+    if bundle.other_inputs:
+        say(f'{name} has one input here, so it lacks these of its bundle: {", ".join(bundle.other_inputs)}')
+    return Site(stack, k, name, bundle.mapping or 'json', name, bundle.streams, subscribe=bundle.subscribes, link=False,
+                input_keys=bundle.input_keys)
 
 
 def chosen_programs(args: argparse.Namespace) -> Path:
@@ -160,10 +165,10 @@ def main():
         stack = Stack(bin_dir, folder, args.base_port, list(dict.fromkeys([*args.agents, *args.sites])),
                       args.topics, brokers.bootstrap if brokers else ','.join(args.brokers), args.gateways,
                       security=security)
-        mappings = {name: mapping_of(args, name) for name in args.sites}
-        sites = [Site(stack, k, name, mappings[name], name, link=False) for k, name in enumerate(args.sites)]
+        sites = [local_site(args, stack, k, name) for k, name in enumerate(args.sites)]
         given_labels = pipeline_folder.sites_of(args.pipeline) if args.pipeline else {}
-        labels = {name: labels_of(name, args.zone, given_labels.get(name, {})) for name in args.sites}
+        zones = kept_zones(folder / 'zones.json', args.sites, args.zone)
+        labels = {name: labels_of(name, zones[name], given_labels.get(name, {})) for name in args.sites}
         lakes = [local_lake.LocalLake(bin_dir, folder, args.base_port, args.lake, security)] if args.lake else []
         pipelines = [local_pipeline.Pipeline(bin_dir, args.pipeline, folder, args.base_port, stack.brokers,
                                              security=security, connections=args.connections, labels=labels,
@@ -200,6 +205,8 @@ def main():
         started.callback(console.stop)
         console.start()
         say(f'up in {stack.data}; logs in {stack.logs}; console at {console.url}; Ctrl-C stops it')
+        for each in pipelines:
+            each.say_how_to_edit()
         for user, file in people.items():
             say(f'log in there as {user}, with the password in {file}')
         devices = {site.agent_id: f'127.0.0.1:{site.mqtt_port}' for site in sites}

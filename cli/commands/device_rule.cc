@@ -7,10 +7,9 @@
 #include "cli/commands/device.h"
 #include "cli/commands/pipeline.h"
 #include "cli/fleet/signer.h"
-#include "common/config/quantity.h"
+#include "cli/pipeline/rule_request.h"
 #include "common/fleet/alarm_kinds.h"
 #include "common/text/personal.h"
-#include "common/text/strings.h"
 #include "ops/adapters/zones.h"
 #include "ops/devices/flags.h"
 #include "ops/devices/rule_changes.h"
@@ -20,64 +19,23 @@
 namespace edgelog::ops::cli {
 namespace {
 
-std::string devices_of_call(const Call& call) { return call.words[0] + (call.words[0].ends_with('/') ? "*" : ""); }
+std::string devices_of_call(const Call& call) { return applying::pattern_of_devices(call.words[0]); }
 
 bool is_known_zone(const std::string& zone) { return static_cast<bool>(minutes_in_zone(zone)); }
 
-Result<std::vector<DeviceRule>> door_rules_of_call(const Call& call) {
-  for (const char* flag : {"field", "alarm", "when", "above", "below", "for"})
-    if (call.has(flag)) return Error{Code::invalid, fmt::format("--open-for and --entry-between take no --{}", flag)};
-  std::vector<DeviceRule> rules;
-  if (call.has("open-for")) {
-    const auto time = config::parse_duration(call.text("open-for"));
-    if (!time || *time < seconds(1) || *time > seconds(30 * 86'400))
-      return Error{Code::invalid,
-                   fmt::format("--open-for: expected 1s to 30d, such as 10m, got \"{}\"", call.text("open-for"))};
-    rules.push_back({.devices = devices_of_call(call), .field = DeviceRule::open_field, .for_ms = to_millis(*time)});
-  }
-  if (call.has("zone") && !is_known_zone(call.text("zone")))
-    return Error{Code::invalid,
-                 fmt::format("--zone: expected a time zone, such as Europe/Amsterdam, got \"{}\"", call.text("zone"))};
-  if (call.has("entry-between"))
-    rules.push_back({.devices = devices_of_call(call),
-                     .field = DeviceRule::entry_field,
-                     .test = DeviceRule::Test::entry,
-                     .limit = call.text("entry-between"),
-                     .zone = call.text("zone")});
-  for (DeviceRule& rule : rules) {
-    rule.by = author_name();
-    TRY(check(rule));
-  }
-  return rules;
-}
-
-// --above and --below together are two rules.
 Result<std::vector<DeviceRule>> rules_of_call(const Call& call) {
-  if (call.has("zone") && !call.has("entry-between")) return Error{Code::invalid, "--zone needs --entry-between"};
-  if (call.has("open-for") || call.has("entry-between")) return door_rules_of_call(call);
-  const auto time = config::parse_duration(call.text("for", "0s"));
-  if (!time)
-    return Error{Code::invalid, fmt::format("--for: expected a duration, such as 10m, got \"{}\"", call.text("for"))};
-  DeviceRule rule{.devices = devices_of_call(call), .words = call.texts("when"), .for_ms = to_millis(*time)};
-  rule.alarm = text::lower_case(call.text("alarm"));
-  std::ranges::replace(rule.alarm, '-', '_');
-  rule.field = call.text("field", find_alarm_kind(rule.alarm) ? rule.alarm : "");
-  rule.by = author_name();
-  std::vector<DeviceRule> rules;
-  for (const auto& [flag, test] : {std::pair("above", DeviceRule::Test::above), {"below", DeviceRule::Test::below}}) {
-    if (!call.has(flag)) continue;
-    rules.push_back(rule);
-    rules.back().test = test;
-    rules.back().limit = call.text(flag);
-  }
-  if (rules.empty() && !call.has("alarm") && !call.has("when"))
-    return Error{Code::invalid, "expected --alarm, --when, --above, --below or --remove beside --field"};
-  if (rules.empty()) rules.push_back(rule);
-  for (const DeviceRule& one : rules) TRY(check(one));
-  if (rules.size() == 2 &&
-      rules[0].evaluate({json::Kind::string, rules[1].limit, ""}) == DeviceRule::RuleMatch::alarming)
-    return Error{Code::invalid, "expected --below to be less than --above, since every value would raise an alarm"};
-  return rules;
+  const auto word = [&](const char* flag) { return call.has(flag) ? std::optional(call.text(flag)) : std::nullopt; };
+  return applying::rules_of({.devices = call.words[0],
+                             .by = author_name(),
+                             .field = word("field"),
+                             .alarm = word("alarm"),
+                             .above = word("above"),
+                             .below = word("below"),
+                             .time = word("for"),
+                             .when = call.texts("when"),
+                             .open_for = word("open-for"),
+                             .entry_between = word("entry-between"),
+                             .zone = word("zone")});
 }
 
 std::string_view plain_field(const DeviceRule& rule) {
@@ -270,14 +228,6 @@ Status end_mutes(Call& call, const std::vector<Mute>& outdated) {
                  "the old rule is gone, but its mutes need `edgelog alert unmute`: " + written.error().what};
   tell(fmt::format("This ends {} of the old rule.", plural(std::ssize(outdated), "mute")));
   return Ok{};
-}
-
-Result<std::vector<DeviceRule>> rules_of_flags(const std::string& devices,
-                                               const std::multimap<std::string, std::string>& flags) {
-  Call call;
-  call.words = {devices};
-  call.flags = flags;
-  return rules_of_call(call);
 }
 
 Status set_device_rule(Call& call) {

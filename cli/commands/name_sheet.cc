@@ -5,7 +5,6 @@
 #include <algorithm>
 
 #include "cli/fleet/given_sheet.h"
-#include "common/csv/writer.h"
 #include "common/text/utf8.h"
 #include "ops/adapters/terminal.h"
 
@@ -18,21 +17,6 @@ using SheetColumn = std::optional<std::size_t>;
 struct NameColumns {
   SheetColumn site, device, name, room;
 };
-
-// The export puts an apostrophe before each text that a spreadsheet could take for a formula.
-std::string without_formula_guards(std::string_view cell) {
-  const auto needs_guard = [](std::string_view rest) {
-    const std::string written = csv::Writer().text(rest).take();
-    return !rest.starts_with('\'') && (written.starts_with('\'') || written.starts_with("\"'"));
-  };
-  std::string text;
-  for (std::size_t at = 0; at < cell.size(); ++at) {
-    const bool may_begin_cell = at == 0 || cell[at - 1] == ',' || cell[at - 1] == ';';
-    if (cell[at] != '\'' || !may_begin_cell || !needs_guard(cell.substr(at + 1, DeviceName::bytes_max)))
-      text += cell[at];
-  }
-  return text;
-}
 
 Result<NameColumns> find_name_columns(const csv::TableFile& table) {
   const auto find = [&](std::string name) {

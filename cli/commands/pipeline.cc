@@ -39,10 +39,25 @@ Result<applying::Names> read_device_names(const std::string& path) {
   return names;
 }
 
+Status put_login(const Call& call, const Grant& grant) {
+  applying::Flags flags{{"replace", "true"}, {"no-password", "true"}};
+  const auto add = [&](const char* flag, const std::vector<std::string>& values) {
+    for (const std::string& value : values) flags.emplace(flag, value);
+  };
+  add("role", grant.roles);
+  add("topics", grant.topics);
+  add("outputs", grant.outputs);
+  add("groups", grant.groups);
+  add("transactional-ids", grant.transactional_ids);
+  add("sites", grant.sites);
+  return run_nested(call, {"user", "add", grant.user}, flags);
+}
+
 applying::Hooks hooks_of(Call& call) {
   return {
-      rules_of_flags,
       read_device_names,
+      [&call](const Grant& grant) { return put_login(call, grant); },
+      [&call](const std::string& name) { return run_nested(call, {"user", "remove", name}, {{"yes", "true"}}); },
       [&call](std::vector<std::string> words, const applying::Flags& flags) {
         return run_nested(call, std::move(words), flags);
       },
@@ -76,10 +91,19 @@ Status say(const Call& call, const std::string& kind, const std::string& sentenc
   return Ok{};
 }
 
+std::string_view kind_of_change(char mark) {
+  switch (mark) {
+    case '+': return "add";
+    case '-': return "remove";
+    case '=': return "stay";
+    default: return "change";
+  }
+}
+
 Status print_change(const Call& call, const applying::Change& change) {
   if (call.has("json"))
     return print_json([&](Document& out) {
-      out.put("kind", change.mark == '+' ? "add" : change.mark == '-' ? "remove" : "change");
+      out.put("kind", kind_of_change(change.mark));
       out.put("message", change.text);
       out.put("loss", change.loss);
       out.put_texts("details", change.details);
@@ -97,7 +121,7 @@ Status print_plan(const Call& call, const applying::Plan& plan) {
   if (plan.obstacles.empty() && !plan.has_drift()) TRY(say(call, "note", "The installation equals the folder."));
   TRY(flush_output());
   if (plan.obstacles.empty()) return Ok{};
-  for (const std::string& obstacle : plan.obstacles) tell("! " + obstacle);
+  for (const std::string& obstacle : plan.obstacles) tell("! " + printable(obstacle));
   return Error{Code::invalid, "the folder cannot be applied here, for the reasons above; nothing was changed"};
 }
 
@@ -130,7 +154,7 @@ Status plan_command(Call& call) {
   const auto authority = authority_of(call);
   const applying::Installation installation{call.cluster(), call.text("root"),
                                             authority ? std::optional(*authority) : std::nullopt};
-  const auto plan = TAKE(settled_plan({folder, installation, hooks}));
+  const auto plan = TAKE(settled_plan({folder, installation, hooks, call.has("take-over")}));
   TRY(print_plan(call, plan));
   if (plan.has_drift()) call.exit_code = exit_drift;
   return Ok{};
@@ -147,10 +171,11 @@ Status agree_to_plan(const Call& call, const applying::Plan& plan) {
 }
 
 Status apply_folder(Call& call, const applying::Planning& planning, const applying::ApplyOptions& options) {
-  const auto plan = TAKE(settled_plan(planning));
-  TRY(print_plan(call, plan));
-  TRY(applying::check_at_sites(planning, plan, options));
-  TRY(agree_to_plan(call, plan));
+  const auto shown = TAKE(settled_plan(planning));
+  TRY(print_plan(call, shown));
+  TRY(applying::check_at_sites(planning, shown, options));
+  TRY(agree_to_plan(call, shown));
+  const auto plan = TAKE(applying::plan_again(planning, shown));
   call.concerned = "version " + plan.definition.digest();
   const auto sentences = applying::carry_out(planning, plan, options);
   if (!sentences) return Error{Code::io, sentences.error().what};
@@ -177,7 +202,7 @@ Status apply_command(Call& call) {
   const auto folder = TAKE(folder_with_connections(call, hooks));
   TRY(call.connect());
   const applying::Installation installation{call.cluster(), call.text("root"), authority};
-  return apply_folder(call, {folder, installation, hooks},
+  return apply_folder(call, {folder, installation, hooks, call.has("take-over")},
                       {signer, trial, *wait, call.has("allow-idle"), call.has("allow-loss"), call.has("json")});
 }
 
@@ -213,13 +238,14 @@ std::vector<Command> pipeline_commands() {
   constexpr Flag sites_flag{"sites", "FILE", "instead of fleet/sites.csv, as for staging"};
   constexpr Flag root_flag{"root", "DIR", "holds etc/edgelog and var/lib; default: /"};
   constexpr Flag authority_flag{"dir", "DIR", "the folder of edgelog-enrol, whose CA signs"};
+  constexpr Flag take_over_flag{"take-over", "", "replace an unrelated folder, or let a job write where another one wrote"};
   return {
     {"test", "FOLDER", "Send a pipeline's sample messages through its mappings and queries; needs no server", test_command,
      {{"update", "", "write the expected rows instead of comparing them"}, sites_flag}, {"my-pipeline", "my-pipeline --update"}},
-    {"plan", "FOLDER", "Show what `apply` would change; exit code 3 if it would change anything", plan_command,
-     {sites_flag, root_flag, authority_flag}, {"my-pipeline", "my-pipeline --kafka-config planner.toml"}},
+    {"plan", "FOLDER", "Show what `apply` would change; exit code 3 if the installation differs", plan_command,
+     {sites_flag, take_over_flag, root_flag, authority_flag}, {"my-pipeline", "my-pipeline --kafka-config planner.toml"}},
     {"apply", "FOLDER", "Make all servers and sites run a pipeline's folder", apply_command,
-     {{"yes", "", "do not ask before a removal or a shorter retention"}, sites_flag,
+     {{"yes", "", "do not ask before a removal, a deletion or a shorter retention"}, take_over_flag, sites_flag,
       {"connection", "NAME=URL", "store this database on this server, and ask for its password; may be repeated"},
       {"trial", "DURATION", "how long a site tries a new bundle; default: 5m"},
       {"wait", "DURATION", "how long to wait for workers, and for a silent site; default: 10m"},

@@ -1,6 +1,5 @@
 #pragma once
 // edgelog test, plan, apply and pull, and what they borrow from the other commands. cli/pipeline does the work.
-#include <map>
 #include <vector>
 
 #include "cli/commands/call.h"
@@ -15,9 +14,6 @@ std::vector<Command> pipeline_commands();
 // The topics that the applied topics.toml puts in every server's lake. The call must be connected.
 Result<std::vector<std::string>> applied_lake_topics(Call& call);
 
-// The rules that `edgelog device set DEVICES` makes of these flags.
-Result<std::vector<DeviceRule>> rules_of_flags(const std::string& devices,
-                                               const std::multimap<std::string, std::string>& flags);
 // Removes the mutes of rules that are gone, and says so.
 Status end_mutes(Call& call, const std::vector<Mute>& outdated);
 // What `edgelog topic set` says that this retention would delete.

@@ -84,7 +84,7 @@ class BundleFolder {
     const bool is_file = fleet::is_mapping_file(name);
     const auto [known, is_new] = mappings_.try_emplace(name);
     if (is_new && is_file) {
-      auto text = read_text_file(path_ + "/" + name);
+      auto text = read_text_file(path_of_mapping(path_, name));
       if (!text) return Error{Code::invalid, fmt::format("{}: mapping: {}", where, text.error().what)};
       known->second = std::move(*text);
     }
@@ -106,6 +106,12 @@ class BundleFolder {
 };
 
 }  // namespace
+
+std::string path_of_mapping(const std::string& bundle_folder, const std::string& file) {
+  const std::filesystem::path folder(bundle_folder), own = folder / file, shared = folder.parent_path() / file;
+  std::error_code ignored;
+  return !std::filesystem::exists(own, ignored) && std::filesystem::exists(shared, ignored) ? shared : own;
+}
 
 Result<std::vector<PlannedSite>> read_fleet_folder(const std::string& folder, const std::string& table) {
   const std::filesystem::path root(folder);

@@ -21,6 +21,9 @@ struct PlannedSite {
 // `table` is a file instead of its sites.csv. Code::invalid names file, line and cause.
 Result<std::vector<PlannedSite>> read_fleet_folder(const std::string& folder, const std::string& table = "");
 
+// A file of the bundle's own folder, or else one beside that folder, which bundles share.
+std::string path_of_mapping(const std::string& bundle_folder, const std::string& file);
+
 // For `edgelog agent try`: a bundle that holds just this mapping, which is a file or ships. `name` is set to what the
 // site must look for in it.
 Result<fleet::Bundle> bundle_of_mapping(const std::string& path_or_name, std::string& name);

@@ -1,10 +1,26 @@
 #include "cli/fleet/given_sheet.h"
 
 #include "common/csv/advice.h"
+#include "common/csv/writer.h"
 #include "common/io/files.h"
 #include "common/text/encoding.h"
 
 namespace edgelog::ops::cli {
+
+std::string without_formula_guards(std::string_view cell) {
+  constexpr std::size_t examined_bytes_max = 512;
+  const auto needs_guard = [](std::string_view rest) {
+    const std::string written = csv::Writer().text(rest).take();
+    return !rest.starts_with('\'') && (written.starts_with('\'') || written.starts_with("\"'"));
+  };
+  std::string text;
+  for (std::size_t at = 0; at < cell.size(); ++at) {
+    const bool may_begin_cell = at == 0 || cell[at - 1] == ',' || cell[at - 1] == ';';
+    if (cell[at] != '\'' || !may_begin_cell || !needs_guard(cell.substr(at + 1, examined_bytes_max)))
+      text += cell[at];
+  }
+  return text;
+}
 
 Status read_sheet(const GivenSheet& sheet, std::vector<std::string> wanted,
                   const std::function<Status(csv::TableFile&)>& read) {

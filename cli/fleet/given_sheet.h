@@ -17,4 +17,7 @@ struct GivenSheet {
 Status read_sheet(const GivenSheet& sheet, std::vector<std::string> wanted,
                   const std::function<Status(csv::TableFile&)>& read);
 
+// Our exports put an apostrophe before each text that a spreadsheet could take for a formula.
+std::string without_formula_guards(std::string_view cell);
+
 }  // namespace edgelog::ops::cli

@@ -24,7 +24,7 @@ Result<std::vector<std::string>> column_names(const csv::TableFile& table) {
   if (table.columns().size() > table_columns_max) return table_mistake(place, "expected at most 64 columns");
   std::vector<std::string> names;
   for (const std::string& column : table.columns()) {
-    std::string name = text::lower_case(text::trim(column));
+    std::string name = text::lower_case(without_formula_guards(text::trim(column)));
     if (name.size() > table_cell_bytes_max) return table_mistake(place, "a column's name has more than 256 bytes");
     if (!name.empty() && std::ranges::count(names, name) > 0)
       return table_mistake(place, fmt::format("there are two columns \"{}\"", name));
@@ -36,7 +36,7 @@ Result<std::vector<std::string>> column_names(const csv::TableFile& table) {
 Result<SiteRow> site_row(const csv::TableFile& table, const std::vector<std::string>& names) {
   SiteRow row{table.place(), {}, {}, {}};
   for (std::size_t i = 0; i < names.size(); ++i) {
-    const std::string cell(text::trim(table.cells()[i]));
+    const std::string cell = without_formula_guards(text::trim(table.cells()[i]));
     if (cell.size() > table_cell_bytes_max)
       return table_mistake(row.place, fmt::format("{}: expected at most 256 bytes", names[i]));
     if (names[i] == "agent") row.agent = cell;

@@ -1,9 +1,13 @@
 #include "cli/pipeline/apply.h"
 
+#include <fmt/format.h>
+
 #include <algorithm>
 
 #include "cli/fleet/rollout.h"
+#include "ops/adapters/terminal.h"
 #include "ops/kafka/table_writer.h"
+#include "ops/model/format.h"
 #include "streams/query/used_fields.h"
 
 namespace edgelog::ops::applying {
@@ -57,12 +61,33 @@ Status check_at_sites(const Planning& planning, const Plan& plan, const ApplyOpt
   return Error{Code::io, "not every online site accepts its bundle; nothing was changed"};
 }
 
+Status check_not_overtaken(const Installation& installation, std::int64_t serial, const std::string& digest) {
+  const auto applied = TAKE(read_applied(installation));
+  if (!applied.newest || applied.newest->serial <= serial || applied.newest->digest() == digest) return Ok{};
+  return Error{Code::locked,
+               fmt::format("{} has applied version {} meanwhile; bring your folder up to date, and repeat this command",
+                           applied.newest->author, applied.newest->digest())};
+}
+
+Result<Plan> plan_again(const Planning& planning, const Plan& agreed) {
+  auto plan = TAKE(make_plan(planning));
+  std::vector<std::string> news = plan.effects_beyond(agreed);
+  news.insert(news.end(), plan.obstacles.begin(), plan.obstacles.end());
+  for (const std::string& line : news) tell("! " + printable(line));
+  TRY(check_not_overtaken(planning.installation, agreed.definition.serial, ""));
+  if (news.empty()) return plan;
+  return Error{Code::locked,
+               "the installation has changed since the plan, which lacks the above; nothing was changed, so repeat this "
+               "command"};
+}
+
 Result<std::vector<std::string>> carry_out(const Planning& planning, const Plan& plan, const ApplyOptions& options) {
   Cluster& cluster = planning.installation.cluster;
   TRY(make_changes(plan, Stage::settings));
   TRY(cluster.refresh());
+  TRY(check_not_overtaken(planning.installation, plan.definition.serial, plan.definition.digest()));
   if (plan.writes_definition) TRY(write_definition(cluster, options.signer, plan.definition));
-  auto sentences = await_workers(cluster, planning.folder.jobs, plan.definition.digest(), options.wait);
+  auto sentences = await_workers(planning, plan, options.wait);
   TRY(sentences);
   TRY(make_changes(plan, Stage::results));
   if (std::ranges::count(plan.changes, Stage::bundles, &Change::stage) == 0) return sentences;

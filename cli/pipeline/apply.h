@@ -16,11 +16,14 @@ Status write_definition(Cluster& cluster, const cli::Signer& signer, pipeline::D
 
 // Has the online sites check their new bundles. It changes nothing.
 Status check_at_sites(const Planning& planning, const Plan& plan, const ApplyOptions& options);
+// Plans again, since a person or the sites may have taken long. Fails unless `agreed` showed all that it would do.
+Result<Plan> plan_again(const Planning& planning, const Plan& agreed);
+// Fails if somebody has applied a version after the one with this serial, other than that with this digest.
+Status check_not_overtaken(const Installation& installation, std::int64_t serial, const std::string& digest);
 // Returns the closing sentences.
 Result<std::vector<std::string>> carry_out(const Planning& planning, const Plan& plan, const ApplyOptions& options);
 
 // Waits until each reachable worker has this version, and each of its jobs runs or waits for input.
-Result<std::vector<std::string>> await_workers(Cluster& cluster, const Jobs& jobs, const std::string& digest,
-                                               Duration timeout);
+Result<std::vector<std::string>> await_workers(const Planning& planning, const Plan& plan, Duration timeout);
 
 }  // namespace edgelog::ops::applying

@@ -19,6 +19,7 @@ constexpr Duration healthy_for = seconds(3), failing_for = seconds(20);
 struct Progress {
   std::vector<std::string> pending, faults;
   std::set<std::string> awaiting;  // the jobs that wait for input
+  bool has_other_version = false;  // at some worker
 
   // Empty once all is well.
   const std::vector<std::string>& reasons() const { return faults.empty() ? pending : faults; }
@@ -52,6 +53,7 @@ Progress progress_of(const Cluster& cluster, const Workers& workers, const Jobs&
   for (const auto& [name, query] : jobs.queries) idle.insert("query " + name);
   for (const pipeline::ConnectorText& connector : jobs.connectors) idle.insert(connector.title());
   for (const Worker& worker : workers.reachable) {
+    progress.has_other_version |= worker.pipeline->digest != digest;
     if (worker.pipeline->digest == digest)
       for (const auto& [title, job] : jobs_by_title(worker)) examine_job(cluster, title, *job, idle, progress);
     else if (worker.pipeline->problem.empty())
@@ -85,14 +87,16 @@ Error not_running(const Progress& progress) {
 
 }  // namespace
 
-Result<std::vector<std::string>> await_workers(Cluster& cluster, const Jobs& jobs, const std::string& digest,
-                                               Duration timeout) {
+Result<std::vector<std::string>> await_workers(const Planning& planning, const Plan& plan, Duration timeout) {
+  Cluster& cluster = planning.installation.cluster;
+  const std::string digest = plan.definition.digest();
   const Instant began = io::boottime_now();
   Instant last_unwell = began, last_faultless = began, next_line = began + seconds(15);
   for (;; cluster.pause(milliseconds(500))) {
     TRY(cluster.retrying([&] { return cluster.refresh(); }));
     const auto workers = TAKE(read_workers(cluster));
-    const Progress progress = progress_of(cluster, workers, jobs, digest);
+    const Progress progress = progress_of(cluster, workers, planning.folder.jobs, digest);
+    if (progress.has_other_version) TRY(check_not_overtaken(planning.installation, plan.definition.serial, digest));
     const Instant now = io::boottime_now();
     if (progress.faults.empty()) last_faultless = now;
     if (progress.reasons().empty() && now - last_unwell >= healthy_for)

@@ -1,55 +1,22 @@
 #include "cli/pipeline/folder.h"
 
 #include <fmt/format.h>
+#include <fmt/ranges.h>
 
 #include <algorithm>
 #include <filesystem>
 
+#include "cli/pipeline/layout.h"
 #include "cli/pipeline/programs.h"
 #include "common/io/files.h"
 #include "common/text/lines.h"
+#include "ops/model/building.h"
+#include "streams/query/calendars.h"
 
 namespace edgelog::ops::applying {
 namespace {
 
-constexpr std::string_view top_files[] = {"connect.toml", "topics.toml", "rules.toml", "logins.toml", "pyproject.toml"};
-
 Error wrong_folder(std::string what) { return {Code::invalid, std::move(what)}; }
-
-// Apply runs as root, and what it reads goes into a topic. A link could lead to any secret of the server.
-Status refuse_links(const std::filesystem::path& part) {
-  std::error_code error;
-  const auto refusal = [](const std::filesystem::path& link) {
-    return wrong_folder(link.string() + ": expected a file or a folder, got a symbolic link; copy its target there");
-  };
-  if (std::filesystem::is_symlink(part, error)) return refusal(part);
-  for (std::filesystem::recursive_directory_iterator entry(part, error), end; !error && entry != end;
-       entry.increment(error))
-    if (entry->is_symlink(error)) return refusal(entry->path());
-  return Ok{};
-}
-
-// A misspelt name would otherwise count as a removal of everything in that file.
-Status check_layout(const std::filesystem::path& root) {
-  std::error_code error;
-  bool has_part = false;
-  for (std::filesystem::directory_iterator entry(root, error), end; !error && entry != end; entry.increment(error)) {
-    const std::string name = entry->path().filename();
-    const bool is_part =
-        std::ranges::count(top_files, name) > 0 || name == "queries" || name == "fleet" || name == "devices.csv";
-    has_part = has_part || (is_part && name != "pyproject.toml");
-    if (is_part) TRY(refuse_links(entry->path()));
-    if (!is_part && name.ends_with(".toml") && !name.starts_with('.'))
-      return wrong_folder(
-          fmt::format("{}: expected connect.toml, topics.toml, rules.toml or logins.toml; a query belongs in "
-                      "queries/, and a mapping in a bundle below fleet/",
-                      entry->path().string()));
-  }
-  if (error) return wrong_folder(fmt::format("read {}: {}", root.string(), error.message()));
-  if (has_part) return Ok{};
-  return wrong_folder(root.string() +
-                      ": expected a pipeline's folder, such as examples/pipeline or one from `edgelog pull`");
-}
 
 // In UTF-8 with plain line ends, so that saving a file on another system changes nothing. Empty if it is absent.
 Result<std::string> read_settings_text(const std::string& path) {
@@ -58,63 +25,92 @@ Result<std::string> read_settings_text(const std::string& path) {
   return text::read_whole(bytes, path);
 }
 
-Status read_definition_files(const std::string& root, pipeline::Files& files) {
-  std::vector<std::string> paths{pipeline::connect_file, pipeline::logins_file};
-  const std::string queries = root + "/queries";
-  std::error_code error;
-  for (std::filesystem::directory_iterator entry(queries, error), end; !error && entry != end; entry.increment(error))
-    if (const std::string path = "queries/" + entry->path().filename().string();
-        path.ends_with(".toml") && pipeline::is_definition_path(path))
-      paths.push_back(path);
-  if (error && error != std::errc::no_such_file_or_directory)
-    return wrong_folder(fmt::format("read {}: {}", queries, error.message()));
-  for (const std::string& path : paths) {
-    auto content = TAKE(read_settings_text(fmt::format("{}/{}", root, path)));
-    if (!content.empty() || path.starts_with(pipeline::queries_prefix)) files[path] = std::move(content);
-  }
+// Workers have all queries and their tables in one directory.
+std::string stored_path(const std::filesystem::path& path) {
+  return std::string(pipeline::queries_prefix) + path.filename().string();
+}
+
+// `origins` has the place in the folder of each stored file.
+Status add_stored_file(const std::string& path, std::string bytes, pipeline::Files& origins, Folder& folder) {
+  const auto& [stored, first] = *origins.emplace(stored_path(path), path).first;
+  if (!pipeline::is_definition_path(stored)) return wrong_folder(path + ": expected a shorter name");
+  if (first != path && (path.ends_with(".toml") || folder.definition.files[stored] != bytes))
+    return wrong_folder(
+        fmt::format("{} has the name of {}; rename one of them, since subfolders are no part of a name", path, first));
+  folder.definition.files[stored] = std::move(bytes);
   return Ok{};
 }
 
-Status add_table_files(Folder& folder) {
-  for (const auto& [name, query] : folder.jobs.queries)
-    for (const streams::TableSpec& table : query.tables) {
-      if (table.file.empty()) continue;
-      if (!table.file.starts_with(pipeline::queries_prefix) || !pipeline::is_definition_path(table.file))
-        return wrong_folder(table.place +
-                            ": expected the name of a file beside the query; make a source of any other table");
-      auto bytes = TAKE(cli::read_given_file(fmt::format("{}/{}", folder.path, table.file)));
-      folder.definition.files[table.file] = std::move(bytes);
-    }
-  if (const std::size_t bytes = pipeline::encode(folder.definition).size(); bytes > pipeline::record_bytes_max)
-    return wrong_folder(
-        fmt::format("{}: expected at most 650 KB of queries, tables and connectors, got {} KB; make a source "
-                    "of each large table",
-                    folder.path, bytes * 3 / 4000));
+Status add_query(const std::string& path, pipeline::Files& origins, Folder& folder) {
+  auto content = TAKE(read_settings_text(fmt::format("{}/{}", folder.path, path)));
+  const auto document = TAKE(config::Document::from_text(content, path));
+  auto query = TAKE(streams::read_query(document, path));
+  TRY(add_stored_file(path, std::move(content), origins, folder));
+  for (streams::TableSpec& table : query.tables) {
+    if (table.file.empty()) continue;
+    const std::filesystem::path file(table.file);
+    if (file.parent_path() != std::filesystem::path(path).parent_path() ||
+        !pipeline::is_definition_path(stored_path(file)))
+      return wrong_folder(table.place +
+                          ": expected the name of a file beside the query; make a source of any other table");
+    auto bytes = TAKE(cli::read_given_file(fmt::format("{}/{}", folder.path, table.file)));
+    TRY(add_stored_file(table.file, std::move(bytes), origins, folder));
+    table.file = stored_path(file);
+  }
+  const std::string name = query.name;
+  folder.jobs.queries.emplace(name, std::move(query));
   return Ok{};
+}
+
+Status check_definition_fits(const Folder& folder) {
+  const std::size_t bytes = pipeline::encode(folder.definition).size();
+  if (bytes <= pipeline::record_bytes_max) return Ok{};
+  return wrong_folder(
+      fmt::format("{}: expected at most 650 KB of queries, tables and connectors, got {} KB; make a source "
+                  "of each large table",
+                  folder.path, bytes * 3 / 4000));
 }
 
 // The message must not quote the value, which may be secret.
-Status check_connectors_name_connections(const Jobs& jobs) {
-  for (const pipeline::ConnectorText& connector : jobs.connectors) {
-    for (const char* key : pipeline::connection_keys)
-      if (connector.table.has(key))
-        return wrong_folder(
-            fmt::format("connect.toml:{}: `{}` differs between installations; move it to {}/NAME.toml, and write "
-                        "connection = \"NAME\" here",
-                        connector.table.lines(key).first, key, pipeline::connections_folder));
-    if (!pipeline::is_connection_name(connector.connection))
+Status check_names_connection(const pipeline::ConnectorText& connector, const std::string& path) {
+  for (const char* key : pipeline::connection_keys)
+    if (connector.table.has(key))
       return wrong_folder(
-          fmt::format("connect.toml: {}: expected connection = \"NAME\", of a-z, 0-9, _ and -", connector.title()));
+          fmt::format("{}:{}: `{}` differs between installations; move it to {}/NAME.toml, and write "
+                      "connection = \"NAME\" here",
+                      path, connector.table.lines(key).first, key, pipeline::connections_folder));
+  if (pipeline::is_connection_name(connector.connection)) return Ok{};
+  return wrong_folder(
+      fmt::format("{}: {}: expected connection = \"NAME\", of a-z, 0-9, _ and -", path, connector.title()));
+}
+
+// Workers get all connectors in one file. A folder's only file stays as it is, so that `edgelog pull` has its comments.
+Status add_connectors(const std::vector<std::string>& paths, Folder& folder) {
+  std::map<std::string, std::string> places;
+  std::string joint;
+  for (const std::string& path : paths) {
+    const auto content = TAKE(read_settings_text(fmt::format("{}/{}", folder.path, path)));
+    const auto document = TAKE(config::Document::from_text(content, path));
+    for (pipeline::ConnectorText& connector : pipeline::connectors_in(document)) {
+      TRY(check_names_connection(connector, path));
+      if (const auto [first, is_new] = places.emplace(connector.title(), path); !is_new)
+        return wrong_folder(fmt::format("{}: {} has a {} too; rename one of them", path, first->second, first->first));
+      joint += (joint.empty() ? "" : "\n") + text_of(connector);
+      folder.jobs.connectors.push_back(std::move(connector));
+    }
+    if (paths.size() == 1) joint = content;
   }
+  if (!joint.empty()) folder.definition.files[pipeline::connect_file] = std::move(joint);
   return Ok{};
 }
 
 // Only the workers' programs know all of SQL and of the connectors' keys.
-Status check_with_workers(const Folder& folder, const std::string& connections) {
+Status check_with_workers(const Folder& folder, const Layout& layout, const std::string& connections) {
   std::vector<std::vector<std::string>> commands;
   if (!folder.jobs.queries.empty()) commands.push_back({"edgelog-streams", "chain", folder.path + "/queries", ""});
   if (folder.definition.files.contains(pipeline::connect_file))
-    commands.push_back({"edgelog-connect", "check", folder.path + "/connect.toml", connections});
+    for (const std::string& path : layout.connectors)
+      commands.push_back({"edgelog-connect", "check", fmt::format("{}/{}", folder.path, path), connections});
   for (const std::vector<std::string>& command : commands) {
     const auto ended = TAKE(run_program(command, ""));
     if (ended.code != 0) return wrong_folder(folder.path + ": correct the mistake above; nothing was changed");
@@ -125,24 +121,23 @@ Status check_with_workers(const Folder& folder, const std::string& connections) 
 Status read_fleet(const FolderOptions& options, Folder& folder) {
   const std::string fleet = folder.path + "/fleet";
   if (options.sites.empty() && !io::file_exists(fleet)) return Ok{};
-  auto sites = TAKE(cli::read_fleet_folder(fleet, options.sites));
-  folder.sites = std::move(sites);
+  folder.sites = TAKE(cli::read_fleet_folder(fleet, options.sites));
+  folder.definition.memory.stated.emplace(stated_sites);
   return Ok{};
 }
 
-Status read_settings_files(const Hooks& hooks, Folder& folder) {
-  const auto topics = read_settings_text(folder.path + "/topics.toml"),
-             rules = read_settings_text(folder.path + "/rules.toml");
-  auto logins = read_logins(folder.definition.file(pipeline::logins_file));
-  TRY(topics);
-  TRY(rules);
-  TRY(logins);
-  folder.logins = std::move(*logins);
-  TRY(read_topics(*topics, folder));
-  TRY(read_rules(*rules, hooks, folder));
+Status read_settings_files(const Layout& layout, const Hooks& hooks, Folder& folder) {
+  auto logins = TAKE(read_settings_text(fmt::format("{}/{}", folder.path, pipeline::logins_file)));
+  folder.logins = TAKE(read_logins(logins));
+  if (!logins.empty()) folder.definition.files[pipeline::logins_file] = std::move(logins);
+  const auto topics = TAKE(read_settings_text(folder.path + "/topics.toml"));
+  TRY(read_topics(topics, folder));
+  for (const std::string& path : layout.rules) {
+    const auto rules = TAKE(read_settings_text(fmt::format("{}/{}", folder.path, path)));
+    TRY(read_rules(rules, path, folder));
+  }
   if (!io::file_exists(folder.path + "/devices.csv")) return Ok{};
-  auto names = TAKE(hooks.read_names(folder.path + "/devices.csv"));
-  folder.names = std::move(names);
+  folder.names = TAKE(hooks.read_names(folder.path + "/devices.csv"));
   return Ok{};
 }
 
@@ -167,6 +162,27 @@ bool Jobs::reads(const std::string& topic) const {
   return std::ranges::any_of(connectors, is_sink) || std::ranges::any_of(queries, is_reader);
 }
 
+// A query that reads another one's days takes their zone.
+Status Jobs::check_zone(const streams::Query& query, const std::set<std::string>& zones) const {
+  const auto gives_days = [&](const auto& entry) {
+    const streams::Query& writer = entry.second;
+    return writer.windows && writer.windows.every % streams::day_ms == 0 &&
+           std::ranges::count(query.topics(), writer.to) > 0;
+  };
+  if (!query.lacks_zone() || zones.size() < 2 || std::ranges::any_of(queries, gives_days)) return Ok{};
+  return wrong_folder(
+      fmt::format("{}: its windows ({}) need a time zone, and the sites have several ({}); add one, such as zone = \"{}\"",
+                  query.path, query.grid, fmt::join(zones, ", "), *zones.begin()));
+}
+
+std::string text_of(const pipeline::ConnectorText& connector) {
+  return fmt::format("{}connection = \"{}\"\n", connector.settings, connector.connection);
+}
+
+void add_zone(const fleet::Labels& labels, std::set<std::string>& zones) {
+  if (const std::string zone = zone_of(labels); !zone.empty()) zones.insert(zone == "Etc/UTC" ? "UTC" : zone);
+}
+
 Result<Jobs> read_jobs(const pipeline::Files& files) {
   Jobs jobs;
   for (const auto& [path, content] : files) {
@@ -186,17 +202,16 @@ Result<Jobs> read_jobs(const pipeline::Files& files) {
 Result<Folder> read_folder(const FolderOptions& options, const Hooks& hooks) {
   Folder folder{options.path};
   while (folder.path.size() > 1 && folder.path.ends_with('/')) folder.path.pop_back();
-  TRY(check_layout(folder.path));
-  TRY(read_definition_files(folder.path, folder.definition.files));
-  auto jobs = TAKE(read_jobs(folder.definition.files));
-  folder.jobs = std::move(jobs);
-  TRY(check_connectors_name_connections(folder.jobs));
-  TRY(read_settings_files(hooks, folder));
+  const auto layout = TAKE(read_layout(folder.path));
+  pipeline::Files origins;
+  for (const std::string& path : layout.queries) TRY(add_query(path, origins, folder));
+  TRY(add_connectors(layout.connectors, folder));
+  TRY(read_settings_files(layout, hooks, folder));
   folder.definition.topics = folder.jobs.outputs();
   for (const auto& [name, entry] : folder.topics) folder.definition.topics.insert(name);
-  TRY(add_table_files(folder));
+  TRY(check_definition_fits(folder));
   TRY(read_fleet(options, folder));
-  TRY(check_with_workers(folder, options.connections));
+  TRY(check_with_workers(folder, layout, options.connections));
   return folder;
 }
 

@@ -13,12 +13,16 @@ namespace edgelog::ops::applying {
 
 inline constexpr const char* author_of_files = "pipeline";  // The member `by` of the rules and names that apply owns.
 
+// Words of pipeline::Memory::stated. A topic's name follows all but the first.
+inline constexpr const char *stated_sites = "sites", *stated_topic = "topic ", *stated_retention = "retention ",
+                            *stated_partitions = "partitions ";
+
 struct TopicEntry {
   std::optional<std::int64_t> retention_ms, partitions;  // A retention of 0 is unlimited.
 };
 
 struct Login {
-  Flags flags;  // of `edgelog user add`
+  Grant grant;
   Rights rights;
 };
 using Logins = std::map<std::string, Login>;
@@ -32,6 +36,8 @@ struct Jobs {
   std::set<std::string> outputs() const;
   bool creates(const std::string& topic) const { return outputs().contains(topic); }
   bool reads(const std::string& topic) const;
+  // Fails if a worker would find no time zone for a new query's days. `zones` are those of the sites.
+  Status check_zone(const streams::Query& query, const std::set<std::string>& zones) const;
 };
 
 struct Folder {
@@ -57,7 +63,12 @@ Result<Folder> read_folder(const FolderOptions& options, const Hooks& hooks);
 Result<Jobs> read_jobs(const pipeline::Files& files);
 Result<Logins> read_logins(const std::string& text);
 Status read_topics(const std::string& text, Folder& folder);
-Status read_rules(const std::string& text, const Hooks& hooks, Folder& folder);
+Status read_rules(const std::string& text, const std::string& path, Folder& folder);
+
+// Its settings and its connection, as TOML.
+std::string text_of(const pipeline::ConnectorText& connector);
+// Adds the time zone of a site with these labels, if it has one.
+void add_zone(const fleet::Labels& labels, std::set<std::string>& zones);
 
 // Setup makes these for its programs.
 bool is_login_of_setup(std::string_view name);

@@ -4,7 +4,9 @@
 #include <algorithm>
 
 #include "cli/pipeline/folder.h"
+#include "cli/pipeline/rule_request.h"
 #include "common/config/quantity.h"
+#include "common/text/strings.h"
 #include "common/uplink/names.h"
 
 namespace edgelog::ops::applying {
@@ -20,22 +22,49 @@ std::optional<std::int64_t> retention_at(const config::Table& table, std::string
   return std::nullopt;
 }
 
-// A value, or each one of a list, as it would stand behind a flag.
+std::string word_of(const config::Scalar& scalar) {
+  return std::visit([](const auto& value) { return fmt::format("{}", value); }, scalar);
+}
+
+RuleRequest::Word word_at(const config::Table& table, std::string_view key) {
+  return table.scalar(key).transform(word_of);
+}
+
+// A value, or each one of a list.
 std::vector<std::string> words_at(const config::Table& table, std::string_view key) {
   std::vector<std::string> words;
-  for (const config::Scalar& scalar : table.scalars(key))
-    words.push_back(std::visit([](const auto& value) { return fmt::format("{}", value); }, scalar));
+  for (const config::Scalar& scalar : table.scalars(key)) words.push_back(word_of(scalar));
   return words;
 }
 
-Flags flags_at(const config::Table& table, std::initializer_list<const char*> keys) {
-  Flags flags;
-  for (const char* key : keys) {
-    std::string flag = key;
-    std::ranges::replace(flag, '_', '-');
-    for (std::string& word : words_at(table, key)) flags.emplace(flag, std::move(word));
+// As behind a flag of `edgelog user add`, commas separate names too.
+std::vector<std::string> names_at(const config::Table& table, std::string_view key) {
+  std::vector<std::string> names;
+  for (const std::string& word : words_at(table, key)) {
+    const std::vector<std::string> parts = word.empty() ? std::vector{word} : text::split(word, ',');
+    names.insert(names.end(), parts.begin(), parts.end());
   }
-  return flags;
+  return names;
+}
+
+RuleRequest request_in(const config::Table& table) {
+  return {.devices = table.required_text("devices"),
+          .by = author_of_files,
+          .field = word_at(table, "field"),
+          .alarm = word_at(table, "alarm"),
+          .above = word_at(table, "above"),
+          .below = word_at(table, "below"),
+          .time = word_at(table, "for"),
+          .when = words_at(table, "when"),
+          .open_for = word_at(table, "open_for"),
+          .entry_between = word_at(table, "entry_between"),
+          .zone = word_at(table, "zone")};
+}
+
+void note_stated(const std::string& name, const TopicEntry& topic, std::set<std::string>& stated) {
+  stated.insert(stated_topic + name);
+  if (topic.retention_ms) stated.insert(stated_retention + name);
+  if (topic.partitions) stated.insert(stated_partitions + name);
 }
 
 // The commands' messages name flags.
@@ -69,6 +98,7 @@ Status read_topics(const std::string& text, Folder& folder) {
     if (table.has("partitions")) topic.partitions = table.integer("partitions", 1, {1, 100'000});
     if (topic.partitions && folder.jobs.creates(name))
       table.refuse("partitions", "no such key: the query or source that writes this topic decides that");
+    note_stated(name, topic, folder.definition.memory.stated);
   }
   return document.finish();
 }
@@ -78,36 +108,36 @@ Result<Logins> read_logins(const std::string& text) {
   Logins logins;
   for (const std::string& name : document.root().keys()) {
     const config::Table table = document.root().table(name);
-    Flags flags = flags_at(table, {"role", "topics", "outputs", "groups", "transactional_ids", "sites"});
+    Grant grant{name,
+                names_at(table, "role"),
+                names_at(table, "topics"),
+                names_at(table, "outputs"),
+                names_at(table, "groups"),
+                names_at(table, "transactional_ids"),
+                names_at(table, "sites")};
     TRY(document.root().is_table(name) ? Ok{} : document.finish());
-    const auto rights =
-        rights_of({name, words_at(table, "role"), words_at(table, "topics"), words_at(table, "outputs"),
-                   words_at(table, "groups"), words_at(table, "transactional_ids"), words_at(table, "sites")});
+    const auto rights = rights_of(grant);
     if (!rights)
       return Error{Code::invalid, fmt::format("logins.toml: {}: {}", name, in_words_of_files(rights.error().what))};
     if (is_login_of_setup(name) || name.empty() || name == "*" || name == "ANONYMOUS")
       table.refuse("", "the name of a person or a service; setup's logins stay as they are");
-    logins[name] = {std::move(flags), *rights};
+    logins[name] = {std::move(grant), *rights};
   }
   TRY(document.finish());
   return logins;
 }
 
-Status read_rules(const std::string& text, const Hooks& hooks, Folder& folder) {
-  const auto document = TAKE(config::Document::from_text(text, "rules.toml"));
-  std::vector<std::pair<config::Table, Flags>> entries;
-  for (const config::Table& table : document.root().tables("rule")) {
-    table.required_text("devices");
-    entries.emplace_back(table, flags_at(table, {"field", "alarm", "when", "above", "below", "for", "open_for",
-                                                 "entry_between", "zone"}));
-  }
+Status read_rules(const std::string& text, const std::string& path, Folder& folder) {
+  const auto document = TAKE(config::Document::from_text(text, path));
+  std::vector<std::pair<std::size_t, RuleRequest>> requests;  // with their lines
+  for (const config::Table& table : document.root().tables("rule"))
+    requests.emplace_back(table.lines("devices").first, request_in(table));
   TRY(document.finish());
-  for (const auto& [table, flags] : entries) {
-    auto rules = hooks.rules_of(table.text("devices", ""), flags);
+  for (const auto& [line, request] : requests) {
+    const auto rules = rules_of(request);
     if (!rules)
-      return Error{Code::invalid, fmt::format("rules.toml:{}: {}", table.lines("devices").first,
-                                              in_words_of_files(rules.error().what))};
-    for (DeviceRule& rule : *rules) folder.rules.emplace_back(std::move(rule)).by = author_of_files;
+      return Error{Code::invalid, fmt::format("{}:{}: {}", path, line, in_words_of_files(rules.error().what))};
+    folder.rules.insert(folder.rules.end(), rules->begin(), rules->end());
   }
   return Ok{};
 }

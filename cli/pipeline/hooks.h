@@ -8,6 +8,7 @@
 #include "cli/fleet/folder.h"
 #include "ops/devices/names.h"
 #include "ops/devices/rules.h"
+#include "ops/kafka/roles.h"
 #include "ops/model/notice.h"
 
 namespace edgelog::ops::applying {
@@ -21,10 +22,11 @@ struct NamedDevice {
 using Names = std::map<std::string, NamedDevice>;  // by SITE/DEVICE
 
 struct Hooks {
-  // The rules that `edgelog device set DEVICES` makes of these flags.
-  std::function<Result<std::vector<DeviceRule>>(const std::string& devices, const Flags&)> rules_of;
   std::function<Result<Names>(const std::string& path)> read_names;
-  // Runs another command, such as {"user", "add", "billing"}, with the same login.
+  // Gives a user exactly these rights, and no password.
+  std::function<Status(const Grant&)> put_login;
+  std::function<Status(const std::string& name)> remove_login;
+  // Runs another command, such as {"topic", "set", "doors"}, with the same login.
   std::function<Status(std::vector<std::string> words, const Flags&)> run;
   // What a shorter retention would delete, such as "about 100 events at once".
   std::function<std::string(const std::string& topic, std::int64_t retention_ms)> expiring_text;

@@ -64,6 +64,7 @@ Result<Workers> read_workers(Cluster& cluster) {
   const std::int64_t now_ms = io::wall_now().value();
   announcements.note_read(now_ms);
   Workers workers;
+  workers.services = announcements.outputs();
   for (Worker& worker : announcements.workers()) {
     const bool runs = !worker.stopped && now_ms - worker.heard_ms <= announcement_fresh_ms;
     if (worker.pipeline)

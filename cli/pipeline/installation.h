@@ -28,6 +28,7 @@ Result<AppliedDefinition> read_applied(const Installation& installation);
 struct Workers {
   std::vector<Worker> reachable, absent;  // Both follow the pipeline.
   std::vector<Worker> others;             // They run, are watched, and do not follow it.
+  ServiceOutputs services;                // that are declared
 };
 Result<Workers> read_workers(Cluster& cluster);
 // "query hourly" and "sink archive", without the jobs of lakes.

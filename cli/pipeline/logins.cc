@@ -25,10 +25,7 @@ void plan_login(const Hooks& hooks, const std::string& name, const Login& login,
     plan.notes.push_back(fmt::format("The login {0} has no password yet: sudo edgelog user password {0}", name));
   const Rights present = granted_rights(user.rights), wanted = granted_rights(login.rights);
   if (present == wanted) return;
-  Flags flags = login.flags;
-  flags.insert({{"replace", "true"}, {"no-password", "true"}});
-  Change change{user == User{} ? '+' : '~', "login " + name,
-                [&hooks, name, flags] { return hooks.run({"user", "add", name}, flags); }};
+  Change change{user == User{} ? '+' : '~', "login " + name, [&hooks, &login] { return hooks.put_login(login.grant); }};
   if (change.mark == '~') change.details = changed_lines(rights_text(present), rights_text(wanted));
   if (!std::ranges::includes(wanted, present)) change.loss = "takes rights away";
   plan.changes.push_back(std::move(change));
@@ -47,8 +44,9 @@ Status plan_logins(const Planning& planning, const pipeline::Definition& before,
   const Logins& wanted = planning.folder.logins;
   const auto made = TAKE(read_logins(before.file(pipeline::logins_file)));
   if (wanted.empty() && made.empty()) return Ok{};
+  TRY(plan_services(planning, made, plan));
   if (!planning.installation.has_logins()) {
-    plan.notes.emplace_back("This log is used without a login, so logins.toml has no effect.");
+    plan.notes.emplace_back("This log is used without a login, so logins.toml only declares services.");
     return Ok{};
   }
   auto users = TAKE(read_users(planning.installation.cluster));
@@ -58,7 +56,7 @@ Status plan_logins(const Planning& planning, const pipeline::Definition& before,
     plan.changes.push_back(
         {.mark = '-',
          .text = "login " + name,
-         .make = [&hooks = planning.hooks, name] { return hooks.run({"user", "remove", name}, {{"yes", "true"}}); },
+         .make = [&hooks = planning.hooks, name] { return hooks.remove_login(name); },
          .loss = "locks out whoever uses it"});
   }
   for (const auto& [name, login] : wanted) plan_login(planning.hooks, name, login, users[name], plan);

@@ -37,10 +37,10 @@ std::string connection_for(const pipeline::ConnectorText& connector, OwnJobs& ow
 Status add_own_connectors(const std::string& path, OwnJobs& own) {
   if (!io::file_exists(path)) return Ok{};
   const auto document = TAKE(config::Document::from_file(path));
-  for (const pipeline::ConnectorText& connector : pipeline::connectors_in(document)) {
+  for (pipeline::ConnectorText& connector : pipeline::connectors_in(document)) {
     std::string& content = own.files[pipeline::connect_file];
-    content += fmt::format("{}{}connection = \"{}\"\n", content.empty() ? "" : "\n", connector.settings,
-                           connection_for(connector, own));
+    connector.connection = connection_for(connector, own);
+    content += (content.empty() ? "" : "\n") + text_of(connector);
   }
   return Ok{};
 }

@@ -8,9 +8,57 @@
 #include "ops/model/format.h"
 
 namespace edgelog::ops::applying {
+namespace {
+
+// Which sites lack a bundle, and which workers a version, changes by itself. The serial stands for the jobs' details.
+std::string effect_of(const Change& change) {
+  const std::string line = fmt::format("{} {}", change.mark, change.text);
+  if (change.stage == Stage::bundles) return line.substr(0, line.find(" at "));
+  return fmt::format("{}\n{} {}", line, change.loss.empty(),
+                     change.stage == Stage::definition ? "" : joined(change.details));
+}
+
+// Its jobs, and the topics that it names or that they write. Version 0.10 did not tell its topics from former ones.
+std::set<std::string> jobs_and_topics_of(const pipeline::Definition& definition) {
+  std::set<std::string> names = definition.memory.stated;
+  if (names.empty())
+    for (const std::string& topic : definition.topics) names.insert(stated_topic + topic);
+  std::erase_if(names, [](const std::string& name) { return !name.starts_with(stated_topic); });
+  const auto jobs = read_jobs(definition.files);
+  if (!jobs) return names;
+  for (const std::string& topic : jobs->outputs()) names.insert(stated_topic + topic);
+  for (const auto& [name, query] : jobs->queries) names.insert("query " + name);
+  for (const pipeline::ConnectorText& connector : jobs->connectors) names.insert(connector.title());
+  return names;
+}
+
+// CI passes --yes, so that alone must not let one team's folder remove another's.
+void check_is_same_folder(const Planning& planning, const pipeline::Definition& before, Plan& plan) {
+  if (planning.takes_over || !std::ranges::contains(plan.changes, '-', &Change::mark)) return;
+  const std::set<std::string> applied = jobs_and_topics_of(before),
+                              wanted = jobs_and_topics_of(planning.folder.definition);
+  if (applied.empty() || std::ranges::any_of(wanted, [&](const std::string& name) { return applied.contains(name); }))
+    return;
+  plan.obstacles.push_back(
+      fmt::format("this folder shares no job or topic with the one that {} has applied, and would remove what that "
+                  "has; move its files into subfolders of that one, or add --take-over to replace it",
+                  before.author));
+}
+
+}  // namespace
 
 bool Plan::has_drift() const {
   return std::ranges::any_of(changes, [](const Change& change) { return !change.text.empty(); });
+}
+
+std::vector<std::string> Plan::effects_beyond(const Plan& agreed) const {
+  std::set<std::string> known;
+  for (const Change& change : agreed.changes) known.insert(effect_of(change));
+  std::vector<std::string> more;
+  for (const Change& change : changes)
+    if (!change.text.empty() && !known.contains(effect_of(change)))
+      more.push_back(fmt::format("{} {}", change.mark, change.text));
+  return more;
 }
 
 // Zones come before the rules that need them. Logins go before the definition that remembers who made them.
@@ -23,11 +71,13 @@ Result<Plan> make_plan(const Planning& planning) {
   plan.definition.serial = before.serial;
   TRY(plan_topics(planning, plan));
   note_former_topics(planning, before, plan);
+  TRY(plan_left_settings(planning, before, plan));
   TRY(plan_lake(planning, before, plan));
-  const auto buildings = TAKE(plan_sites(planning, plan));
+  const auto buildings = TAKE(plan_sites(planning, before, plan));
   TRY(plan_logins(planning, before, plan));
   TRY(plan_devices(planning, buildings, plan));
-  TRY(plan_jobs(planning, applied, plan));
+  TRY(plan_jobs(planning, applied, buildings, plan));
+  check_is_same_folder(planning, before, plan);
   std::ranges::stable_sort(plan.changes, {}, &Change::stage);
   return plan;
 }

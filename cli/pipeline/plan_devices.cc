@@ -14,8 +14,6 @@
 namespace edgelog::ops::applying {
 namespace {
 
-using DeviceRecords = std::map<std::string, std::optional<std::string>>;  // Nothing removes the key.
-
 std::string rule_title(const DeviceRule& rule) {
   return fmt::format("rule for {}: {}", rule.devices, rule.condition());
 }
@@ -115,6 +113,17 @@ void plan_removed_names(const Names& wanted, const Devices& devices, DeviceRecor
                             .loss = "leaves " + plural(std::ssize(removed), "device") + " unnamed"});
 }
 
+void list_left_names(const Devices& devices, Plan& plan) {
+  std::vector<std::string> left;
+  for (const auto& [key, stored] : devices.names)
+    if (stored.by == author_of_files) left.push_back(key);
+  if (!left.empty())
+    plan.changes.push_back({.mark = '=',
+                            .text = fmt::format("names of {} stay, but the folder has no devices.csv; one with only "
+                                                "its header removes them",
+                                                some_of(left))});
+}
+
 // It follows the change of the rules, or a muted alarm would be sent just before its rule goes.
 Status plan_mutes(const Planning& planning, const Registry& registry, const DeviceRecords& records, Plan& plan) {
   std::vector<DeviceRule> gone;
@@ -142,6 +151,13 @@ Status write_device_records(Cluster& cluster, const DeviceRecords& records) {
 
 }  // namespace
 
+Result<DeviceRecords> records_of_rules(const Folder& folder) {
+  DeviceRecords records;
+  Plan unseen;
+  TRY(plan_all_rules(folder, Rules(), records, unseen));
+  return records;
+}
+
 Status plan_devices(const Planning& planning, const std::vector<Building>& buildings, Plan& plan) {
   Cluster& cluster = planning.installation.cluster;
   Devices devices;
@@ -152,6 +168,8 @@ Status plan_devices(const Planning& planning, const std::vector<Building>& build
   if (planning.folder.names) {
     plan_given_names(*planning.folder.names, devices, records, plan);
     plan_removed_names(*planning.folder.names, devices, records, plan);
+  } else {
+    list_left_names(devices, plan);
   }
   if (records.empty()) return Ok{};
   plan.changes.push_back({.make = [&cluster, records] { return write_device_records(cluster, records); }});

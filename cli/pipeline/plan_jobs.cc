@@ -4,7 +4,8 @@
 #include <algorithm>
 #include <set>
 
-#include "cli/pipeline/plan.h"
+#include "cli/pipeline/job_effects.h"
+#include "common/text/lines.h"
 #include "ops/model/format.h"
 
 namespace edgelog::ops::applying {
@@ -12,12 +13,20 @@ namespace {
 
 using JobTexts = std::map<std::string, std::string>;  // by title; equal for jobs that differ only in their layout
 
+// A checkout on another system has other line ends, and a spreadsheet adds a byte-order mark.
+std::string lines_of_table(const std::string& bytes) {
+  if (auto lines = text::read_whole(bytes, ""); lines && !bytes.starts_with("SQLite format 3")) return std::move(*lines);
+  std::string lines = bytes + '\n';
+  if (!bytes.contains('\0')) std::erase(lines, '\r');  // It is text in another encoding.
+  return lines;
+}
+
 JobTexts texts_of(const Jobs& jobs, const pipeline::Files& files, bool with_connections) {
   JobTexts texts;
   for (const auto& [name, query] : jobs.queries) {
     std::string& lines = texts["query " + name] = query.text;
     for (const streams::TableSpec& table : query.tables)
-      if (const auto rows = files.find(table.file); rows != files.end()) lines += rows->second + '\n';
+      if (const auto rows = files.find(table.file); rows != files.end()) lines += lines_of_table(rows->second);
   }
   for (const pipeline::ConnectorText& connector : jobs.connectors)
     texts[connector.title()] =
@@ -39,33 +48,6 @@ void compare_jobs(JobTexts before, const JobTexts& after, Plan& plan) {
                             .text = title,
                             .stage = Stage::definition,
                             .loss = "stops it; its topics, tables and offsets stay"});
-}
-
-// Only its worker knows the zone of a file that names none.
-bool has_other_windows(const streams::Query& old, const streams::Query& now) {
-  const auto lengths = [](const streams::Query& query) { return query.grid.substr(0, query.grid.find(" in ")); };
-  return old.lacks_zone() || now.lacks_zone() ? lengths(old) != lengths(now) : old.grid != now.grid;
-}
-
-// The workers would refuse these edits, or wait without end. A query whose topic is absent has no results to spoil.
-void check_query_edits(const Cluster& cluster, const Jobs& before, const Jobs& after, Plan& plan) {
-  for (const auto& [name, old] : before.queries) {
-    if (const auto now = after.queries.find(name); now != after.queries.end()) {
-      if (now->second.to == old.to && has_other_windows(old, now->second) && cluster.topic(old.to))
-        plan.obstacles.push_back(
-            fmt::format("{}: its windows were {} and are now {}, so it would count records twice in the topic {}; "
-                        "give the query a new name and a new topic in `to`",
-                        old.path, old.grid, now->second.grid, old.to));
-      continue;
-    }
-    if (!old.windows || after.creates(old.to)) continue;
-    for (const auto& [reader, query] : after.queries)
-      if (std::ranges::count(query.topics(), old.to) > 0)
-        plan.obstacles.push_back(
-            fmt::format("the query {} would wait for the open windows of the removed query {}; remove both, or give "
-                        "it another input",
-                        reader, name));
-  }
 }
 
 // The first apply ends the jobs that the workers have from their own files.
@@ -134,9 +116,10 @@ void compare_workers(const Workers& workers, const AppliedDefinition& applied, P
         {.text = "definition: the log's is missing, older, damaged or forged", .stage = Stage::definition});
   if (!behind.empty())
     plan.changes.push_back(
-        {.text = "definition: another version runs at " + joined(behind), .stage = Stage::definition});
+        {.text = "definition: some workers run another version", .stage = Stage::definition, .details = behind});
   plan.writes_definition = !applied.newest || is_lost || !behind.empty() || digest != plan.definition.digest() ||
-                           applied.newest->topics != plan.definition.topics;
+                           applied.newest->topics != plan.definition.topics ||
+                           applied.newest->memory != plan.definition.memory;
 }
 
 // Jobs that workers announce from a definition which nobody can read any more.
@@ -154,9 +137,26 @@ void keep_announced(const Workers& workers, JobTexts& before) {
   });
 }
 
+// Of a server's own files, only those that run. Their addresses become whichever connections the folder names.
+void keep_running_jobs(const JobTexts& running, const Jobs& wanted, Jobs& own) {
+  std::erase_if(own.queries, [&](const auto& entry) { return !running.contains("query " + entry.first); });
+  std::erase_if(own.connectors, [&](const auto& connector) { return !running.contains(connector.title()); });
+  for (pipeline::ConnectorText& connector : own.connectors)
+    for (const pipeline::ConnectorText& same : wanted.connectors)
+      if (same.title() == connector.title()) connector.connection = same.connection;
+}
+
+std::set<std::string> zones_of(const std::vector<Building>& buildings) {
+  std::set<std::string> zones;
+  for (const Building& building : buildings)
+    if (building.labels) add_zone(*building.labels, zones);
+  return zones;
+}
+
 }  // namespace
 
-Status plan_jobs(const Planning& planning, const AppliedDefinition& applied, Plan& plan) {
+Status plan_jobs(const Planning& planning, const AppliedDefinition& applied, const std::vector<Building>& buildings,
+                 Plan& plan) {
   const Folder& folder = planning.folder;
   const auto workers = TAKE(read_workers(planning.installation.cluster));
   const bool was_applied = applied.newest.has_value();
@@ -164,13 +164,18 @@ Status plan_jobs(const Planning& planning, const AppliedDefinition& applied, Pla
   if (!was_applied)  // Elsewhere, or without sudo, every job counts as new.
     if (auto own = read_own_jobs(planning.installation.root)) files = std::move(own->files);
   const auto read = read_jobs(files);
-  const Jobs jobs = read ? *read : Jobs{};
+  Jobs jobs = read ? *read : Jobs{};
   JobTexts before = texts_of(jobs, files, was_applied);
-  if (!was_applied) keep_announced(workers, before);
+  if (!was_applied) {
+    keep_announced(workers, before);
+    keep_running_jobs(before, folder.jobs, jobs);
+  }
   if (!was_applied || !read) add_announced(workers, before);
   const JobTexts after = texts_of(folder.jobs, folder.definition.files, was_applied);
   compare_jobs(std::move(before), after, plan);
-  check_query_edits(planning.installation.cluster, jobs, folder.jobs, plan);
+  const JobHistory history = history_of(folder.jobs, jobs, was_applied ? applied.newest->memory : pipeline::Memory(), workers);
+  TRY(check_queries(planning, history, zones_of(buildings), plan));
+  TRY(add_job_effects(planning, history, plan));
   for (const auto* some : {&workers.reachable, &workers.absent})
     if (!was_applied) check_none_is_forgotten(*some, after, plan);
   check_no_rivals(workers, after, plan);

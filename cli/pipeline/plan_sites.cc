@@ -24,7 +24,31 @@ std::string bundle_lines(const fleet::Bundle& bundle) {
   return lines;
 }
 
-void plan_labels(const Planning& planning, const cli::SiteLog& log, Plan& plan) {
+// Rows without labels for the sites that have some, but no row.
+std::vector<cli::PlannedSite> dropped_sites(const Folder& folder, const cli::SiteLog& log) {
+  std::set<std::string_view> listed;
+  for (const cli::PlannedSite& site : folder.sites) listed.insert(site.row.agent);
+  std::vector<cli::PlannedSite> dropped;
+  for (const auto& [agent, known] : log.sites())
+    if (!known.labels.empty() && !listed.contains(agent)) dropped.push_back({{"", agent, "", {}}, nullptr, ""});
+  return dropped;
+}
+
+Change removal_of_labels(const std::vector<cli::PlannedSite>& dropped, const cli::SiteLog& log) {
+  std::vector<std::string> agents, with_bundle;
+  for (const cli::PlannedSite& site : dropped) {
+    agents.push_back(site.row.agent);
+    if (log.site(site.row.agent).order) with_bundle.push_back(site.row.agent);
+  }
+  Change change{.mark = '-',
+                .text = "labels of " + some_of(agents),
+                .loss = fmt::format("leaves {} that sites.csv lacks without the labels that decide who sees a site and gets its alerts",
+                                    plural(std::ssize(agents), "site"))};
+  if (!with_bundle.empty()) change.details = {"the last bundle stays at " + some_of(with_bundle)};
+  return change;
+}
+
+void plan_changed_labels(const Planning& planning, const cli::SiteLog& log, Plan& plan) {
   std::vector<std::string> agents, details;
   bool removes = false;
   for (const cli::PlannedSite& site : planning.folder.sites) {
@@ -38,14 +62,37 @@ void plan_labels(const Planning& planning, const cli::SiteLog& log, Plan& plan) 
       details.push_back(fmt::format("{} ({})", line, site.row.agent));
   }
   if (agents.empty()) return;
-  const auto make = [&planning]() -> Status {
-    TRY(ensure_table(planning.installation.cluster, std::string(fleet::sites_topic)));
-    return planning.hooks.set_labels(planning.folder.sites);
-  };
   plan.changes.push_back({.text = "labels of " + some_of(agents),
-                          .make = make,
                           .loss = removes ? "removes labels, which decide who sees a site and gets its alerts" : "",
                           .details = std::move(details)});
+}
+
+// Returns the folder's sites and the dropped ones. A folder that has never listed sites leaves all labels alone.
+std::vector<cli::PlannedSite> plan_labels(const Planning& planning, const pipeline::Definition& before,
+                                          const cli::SiteLog& log, Plan& plan) {
+  const std::size_t known = plan.changes.size();
+  std::vector<cli::PlannedSite> rows;
+  if (!planning.folder.sites.empty() || before.memory.stated.contains(stated_sites))
+    rows = dropped_sites(planning.folder, log);
+  if (!rows.empty()) plan.changes.push_back(removal_of_labels(rows, log));
+  plan_changed_labels(planning, log, plan);
+  rows.insert(rows.end(), planning.folder.sites.begin(), planning.folder.sites.end());
+  if (plan.changes.size() > known)
+    plan.changes.back().make = [&planning, rows]() -> Status {
+      TRY(ensure_table(planning.installation.cluster, std::string(fleet::sites_topic)));
+      return planning.hooks.set_labels(rows);
+    };
+  return rows;
+}
+
+void list_left_bundles(const Folder& folder, const cli::SiteLog& log, Plan& plan) {
+  std::vector<std::string> agents;
+  for (const cli::PlannedSite& site : folder.sites)
+    if (!site.bundle && log.site(site.row.agent).order) agents.push_back(site.row.agent);
+  if (!agents.empty())
+    plan.changes.push_back({'=', fmt::format("the last bundle stays at {}, but sites.csv names none; an empty bundle.toml "
+                                             "returns a site to its own settings",
+                                             some_of(agents))});
 }
 
 // An offline site whose order waits for it is no drift.
@@ -85,17 +132,18 @@ Status plan_bundles(const Planning& planning, const cli::SiteLog& log, Plan& pla
 
 }  // namespace
 
-Result<std::vector<Building>> plan_sites(const Planning& planning, Plan& plan) {
+Result<std::vector<Building>> plan_sites(const Planning& planning, const pipeline::Definition& before, Plan& plan) {
   Cluster& cluster = planning.installation.cluster;
   cli::SiteLog log(cluster);
   if (cluster.topic(fleet::sites_topic)) {
     TRY(log.read_on());
     TRY(log.refresh_online());
   }
-  plan_labels(planning, log, plan);
+  const std::vector<cli::PlannedSite> rows = plan_labels(planning, before, log, plan);
+  list_left_bundles(planning.folder, log, plan);
   TRY(plan_bundles(planning, log, plan));
   SiteRegister sites = log.snapshot().site_register ? *log.snapshot().site_register : SiteRegister{};
-  for (const cli::PlannedSite& site : planning.folder.sites) {
+  for (const cli::PlannedSite& site : rows) {
     if (!sites.present(site.row.agent)) sites.assign(site.row.agent, site.row.agent, 0);
     sites.set_labels(site.row.agent, std::make_shared<const fleet::Labels>(site.row.labels));
   }

@@ -56,17 +56,21 @@ void plan_absent_topic(const Planning& planning, const std::string& name, const 
   }
 }
 
-Status plan_retention(const Planning& planning, const std::string& name, std::int64_t wanted_ms, Plan& plan) {
-  const auto settings = TAKE(topic_settings(planning.installation.cluster, name));
+Result<std::int64_t> stored_retention(Cluster& cluster, const std::string& name) {
+  const auto settings = TAKE(topic_settings(cluster, name));
   const TopicSetting* const setting = find_named(settings, "retention.ms");
-  const auto stored = config::parse_integer(setting == nullptr ? "" : setting->value);
-  if (!stored) return Error{Code::io, fmt::format("the brokers do not tell the retention of the topic {}", name)};
-  if (std::max<std::int64_t>(*stored, 0) == wanted_ms) return Ok{};
+  if (const auto stored = config::parse_integer(setting == nullptr ? "" : setting->value)) return *stored;
+  return Error{Code::io, fmt::format("the brokers do not tell the retention of the topic {}", name)};
+}
+
+Status plan_retention(const Planning& planning, const std::string& name, std::int64_t wanted_ms, Plan& plan) {
+  const auto stored = TAKE(stored_retention(planning.installation.cluster, name));
+  if (std::max<std::int64_t>(stored, 0) == wanted_ms) return Ok{};
   Change& change = plan.changes.emplace_back();
   change.text =
-      fmt::format("topic {}: retention {} instead of {}", name, retention_word(wanted_ms), retention_word(*stored));
+      fmt::format("topic {}: retention {} instead of {}", name, retention_word(wanted_ms), retention_word(stored));
   change.make = [&hooks = planning.hooks, name, wanted_ms] { return set_retention(hooks, name, wanted_ms); };
-  if (is_shorter(wanted_ms, *stored)) change.loss = "deletes " + planning.hooks.expiring_text(name, wanted_ms);
+  if (is_shorter(wanted_ms, stored)) change.loss = "deletes " + planning.hooks.expiring_text(name, wanted_ms);
   return Ok{};
 }
 
@@ -98,22 +102,58 @@ Status plan_compaction_lag(const Planning& planning, const std::string& name, Pl
   return Ok{};
 }
 
-void plan_lake_topic(const std::vector<Offer>& lakes, const std::string& topic, std::int64_t ms, Plan& plan) {
+// The line that would state a setting of the memory as it is now. Empty if there is nothing to state.
+Result<std::string> line_of_setting(const Planning& planning, const std::string& setting, const std::string& name) {
+  const auto topic = planning.installation.cluster.topic(name);
+  if (!topic) return std::string();
+  if (setting.starts_with(stated_partitions) && !planning.folder.jobs.creates(name))
+    return fmt::format("partitions = {}", topic->partitions.size());
+  if (!setting.starts_with(stated_retention)) return std::string();
+  const auto ms = TAKE(stored_retention(planning.installation.cluster, name));
+  return fmt::format("retention = \"{}\"", retention_word(ms));
+}
+
+Change left_setting(const std::string& topic, const std::string& line) {
+  return {'=', fmt::format("topic {}: {} has left topics.toml, but still applies; state the value that you want", topic,
+                           line)};
+}
+
+// `former` is the retention of an earlier version. A lake keeps those rows even while it does not offer them.
+void plan_lake_topic(const std::vector<Offer>& lakes, const std::string& topic, std::int64_t ms,
+                     std::optional<std::int64_t> former, Plan& plan) {
   Change change{.mark = '+',
                 .text = fmt::format("lake of {}: retention {}", topic, retention_word(ms)),
                 .stage = Stage::definition};
   bool differs = false;
   for (const Offer& lake : lakes) {
     const auto kept = lake.topics.find(topic);
-    differs = differs || kept == lake.topics.end() || kept->second.retention_ms != ms;
-    if (kept == lake.topics.end()) continue;
-    change.mark = '~';
-    if (!is_shorter(ms, kept->second.retention_ms)) continue;
-    change.loss = fmt::format("deletes the rows that the lake has had for more than {}; it keeps them for {} now",
-                              retention_word(ms), retention_word(kept->second.retention_ms));
+    const bool is_offered = kept != lake.topics.end();
+    differs = differs || !is_offered || kept->second.retention_ms != ms;
+    if (is_offered) change.mark = '~';
+    if (const auto now = is_offered ? kept->second.retention_ms : former; now && is_shorter(ms, *now))
+      change.loss = fmt::format("deletes the rows that the lake has had for more than {}; it keeps them for {} now",
+                                retention_word(ms), retention_word(*now));
   }
   if (change.mark == '+') change.details = {"whoever may read the topic can then read its events for that long"};
   if (differs) plan.changes.push_back(std::move(change));
+}
+
+// A server's own connect.toml may list the topic. The lake then goes on copying it, with the folder's last retention.
+void list_left_lakes(const std::vector<Offer>& lakes, const pipeline::Definition& before, Plan& plan) {
+  for (const auto& [topic, ms] : plan.definition.former_lake) {
+    if (before.lake.contains(topic)) continue;  // The plan has its removal.
+    if (std::ranges::any_of(lakes, [&](const Offer& lake) { return lake.topics.contains(topic); }))
+      plan.changes.push_back(left_setting(topic, fmt::format("lake = \"{}\"", retention_word(ms))));
+    else
+      plan.notes.push_back(fmt::format("The lake no longer copies {}; the retention of its rows is {}.", topic,
+                                       retention_word(ms)));
+  }
+}
+
+std::optional<std::int64_t> last_lake_retention(const pipeline::Definition& before, const std::string& topic) {
+  for (const pipeline::Retentions* retentions : {&before.lake, &before.former_lake})
+    if (const auto found = retentions->find(topic); found != retentions->end()) return found->second;
+  return std::nullopt;
 }
 
 }  // namespace
@@ -149,6 +189,27 @@ void note_former_topics(const Planning& planning, const pipeline::Definition& be
         fmt::format("Topics that have left the folder, and stay until `edgelog topic delete`: {}.", some_of(unused)));
 }
 
+Status plan_left_settings(const Planning& planning, const pipeline::Definition& before, Plan& plan) {
+  constexpr std::size_t left_bytes_max = 20'000;  // They must fit beside the largest folder.
+  pipeline::Memory& memory = plan.definition.memory;
+  std::set<std::string> earlier = before.memory.stated;
+  earlier.insert(before.memory.left.begin(), before.memory.left.end());
+  std::size_t bytes = 0;
+  for (const std::string& setting : earlier) {
+    if (memory.stated.contains(setting)) continue;
+    const std::string topic = setting.substr(setting.find(' ') + 1);
+    const auto line = TAKE(line_of_setting(planning, setting, topic));
+    if (line.empty()) continue;
+    plan.changes.push_back(left_setting(topic, line));
+    memory.left.insert(setting);
+    bytes += setting.size();
+  }
+  if (bytes > left_bytes_max)
+    plan.obstacles.push_back(fmt::format("{} would stay unstated, which is more than a version can remember; keep some in topics.toml, or delete their topics first",
+                                         plural(std::ssize(memory.left), "setting")));
+  return Ok{};
+}
+
 Status plan_lake(const Planning& planning, const pipeline::Definition& before, Plan& plan) {
   const pipeline::Retentions& wanted = plan.definition.lake;
   plan.definition.former_lake = before.former_lake;
@@ -157,22 +218,23 @@ Status plan_lake(const Planning& planning, const pipeline::Definition& before, P
     if (!wanted.contains(topic))
       plan.changes.push_back(
           {.mark = '-',
-           .text = fmt::format("lake of {}; its rows stay, with their retention", topic),
+           .text = fmt::format("lake of {}; its rows stay, with their retention of {}", topic, retention_word(ms)),
            .stage = Stage::definition,
            .loss = "ends the copying of new events, unless a server's own connect.toml lists the topic"});
   }
   std::erase_if(plan.definition.former_lake, [&](const auto& entry) { return wanted.contains(entry.first); });
-  if (wanted.empty()) return Ok{};
+  if (wanted.empty() && plan.definition.former_lake.empty()) return Ok{};
   auto lakes = TAKE(read_offers_or_denial(planning.installation.cluster));
   std::erase_if(lakes, [](const Offer& lake) { return lake.is_withdrawn || lake.urls.empty(); });
-  if (lakes.empty()) {
+  list_left_lakes(lakes, before, plan);
+  if (lakes.empty() && !wanted.empty()) {
     plan.obstacles.emplace_back(
         "topics.toml has `lake`, but no server has a lake; run `sudo edgelog setup HOST --union-read`");
     plan.may_pass = true;
   }
   for (const auto& [topic, ms] : wanted)
     if (const auto old = before.lake.find(topic); old == before.lake.end() || old->second != ms)
-      plan_lake_topic(lakes, topic, ms, plan);
+      plan_lake_topic(lakes, topic, ms, last_lake_retention(before, topic), plan);
   return Ok{};
 }
 

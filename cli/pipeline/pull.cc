@@ -55,6 +55,10 @@ Result<pipeline::Retentions> lake_retentions(Cluster& cluster) {
   return longest;
 }
 
+bool has_stated(const AppliedDefinition& applied, const std::string& setting) {
+  return applied.newest && (applied.newest->memory.stated.contains(setting) || applied.newest->memory.left.contains(setting));
+}
+
 Status pull_topics(Cluster& cluster, const AppliedDefinition& applied, Pulled& pulled) {
   const auto lake = TAKE(applied.newest ? applied.newest->lake : lake_retentions(cluster));
   std::vector<Topic> topics = cluster.topics();
@@ -64,8 +68,10 @@ Status pull_topics(Cluster& cluster, const AppliedDefinition& applied, Pulled& p
   for (const Topic& topic : topics) {
     if (topic.cleanup.empty())
       return Error{Code::io, "the brokers do not tell the settings of the topic " + topic.name};
-    if (topic.cleanup != "compact")
+    if (topic.cleanup != "compact" || has_stated(applied, stated_retention + topic.name))
       lines[topic.name] = fmt::format("retention = \"{}\"\n", retention_word(topic.retention_ms));
+    if (has_stated(applied, stated_partitions + topic.name))
+      lines[topic.name] += fmt::format("partitions = {}\n", topic.partitions.size());
   }
   for (const auto& [topic, ms] : lake) lines[topic] += fmt::format("lake = \"{}\"\n", retention_word(ms));
   std::string& content = pulled.files["topics.toml"];
@@ -120,27 +126,21 @@ Status pull_devices(Cluster& cluster, bool with_names, Pulled& pulled) {
   return Ok{};
 }
 
-// The reader of sites.csv takes a cell as it is, so csv::Writer's guards against formulas would become part of it.
-std::string plain_cell(const std::string& value) {
-  if (value.find_first_of(",;\"\t\r\n") == std::string::npos) return value;
-  std::string quoted = "\"";
-  for (const char c : value) quoted.append(c == '"' ? 2 : 1, c);
-  return quoted + '"';
-}
-
 std::string site_sheet(const std::map<std::string, fleet::Labels>& sites) {
   std::vector<std::string> columns{"bundle"};
   for (const auto& [agent, labels] : sites)
     for (const auto& [name, value] : labels)
       if (std::ranges::count(columns, name) == 0) columns.push_back(name);
-  std::string sheet = "agent";
-  for (const std::string& column : columns) sheet += ',' + plain_cell(column);
+  csv::Writer sheet;
+  sheet.text("agent");
+  for (const std::string& column : columns) sheet.text(column);
+  sheet.end_row();
   for (const auto& [agent, labels] : sites) {
-    sheet += '\n' + agent;
-    for (const std::string& column : columns)
-      sheet += ',' + (labels.contains(column) ? plain_cell(labels.at(column)) : "");
+    sheet.text(agent);
+    for (const std::string& column : columns) sheet.text(labels.contains(column) ? labels.at(column) : "");
+    sheet.end_row();
   }
-  return sheet + '\n';
+  return csv::byte_order_mark + sheet.take();
 }
 
 // False if another site has other files under this bundle's name.

@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <filesystem>
 
+#include "cli/pipeline/layout.h"
 #include "cli/pipeline/programs.h"
 #include "common/config/quantity.h"
 #include "common/fleet/bundle.h"
@@ -33,7 +34,7 @@ Status choose_mapping(const Folder& folder, const std::string& directory, Sample
     for (const fleet::BundleInput& input : settings.inputs) {
       if (!input.mapping || (!site.input.empty() && input.name != site.input)) continue;
       site = {planned.row.agent, input.name,
-              fleet::is_mapping_file(*input.mapping) ? bundle + '/' + *input.mapping : *input.mapping,
+              fleet::is_mapping_file(*input.mapping) ? cli::path_of_mapping(bundle, *input.mapping) : *input.mapping,
               input.time_zone.value_or("")};
       return Ok{};
     }
@@ -79,6 +80,9 @@ Status add_messages(const SampleSite& site, const std::string& path, Samples& sa
     if (const auto own = config::parse_integer(event.object("headers").text("edgelog.time"))) time_ms = *own;
     add_record(samples, event.text("stream"), event.text("key"), time_ms, event.value("value").raw,
                event.nested("headers"));
+    const auto headers = event.object("headers").texts();
+    samples.events.push_back({event.text("stream"), event.text("key"), std::string(event.value("value").raw), time_ms,
+                              {headers.begin(), headers.end()}});
   }
   if (ended.code == 0 || !samples.refusals.empty()) return Ok{};
   return Error{Code::invalid, path + ": the mapping cannot run; see above"};
@@ -121,6 +125,7 @@ std::vector<std::string> names_in(const std::string& directory, std::string_view
 }
 
 Result<Samples> read_samples(const Folder& folder, const std::string& directory) {
+  TRY(check_case_layout(directory));
   Samples samples;
   for (const std::string& topic : names_in(directory + "/given", ".jsonl"))
     TRY(add_given(topic, fmt::format("{}/given/{}.jsonl", directory, topic), samples));

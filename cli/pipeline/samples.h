@@ -7,7 +7,14 @@
 
 namespace edgelog::ops::applying {
 
+struct SampleEvent {
+  std::string topic, key, value;
+  std::int64_t time_ms = 0;
+  std::map<std::string, std::string> headers = {};
+};
+
 struct Samples {
+  std::vector<SampleEvent> events;    // that a site would send
   std::string records;                // lines as `kcat -J` prints them
   std::vector<std::string> refusals;  // of the messages that would become dead letters
 };

@@ -6,17 +6,28 @@
 #include <set>
 
 #include "cli/pipeline/programs.h"
-#include "cli/pipeline/samples.h"
+#include "cli/pipeline/sample_alarms.h"
 #include "common/io/files.h"
 #include "common/json/object.h"
 #include "common/text/lines.h"
 #include "common/text/strings.h"
-#include "ops/model/building.h"
+#include "common/text/utf8.h"
+#include "streams/query/alarm.h"
 
 namespace edgelog::ops::applying {
 namespace {
 
 using RowsByTopic = std::map<std::string, std::vector<std::string>>;
+
+// Whether a device of this site could match. An agent serves the site of its own name, unless it was moved.
+bool may_cover_site(const DeviceRule& rule, const std::string& site) {
+  const std::string prefix = site + '/';
+  const std::size_t star = rule.devices.find('*');
+  if (rule.covers(site) || rule.devices.starts_with(prefix)) return true;
+  if (star == std::string::npos) return false;
+  return matches_pattern(rule.devices.substr(0, rule.devices.find('/')), site) ||
+         (!rule.devices.contains('/') && prefix.starts_with(rule.devices.substr(0, star)));
+}
 
 // Which fields the samples of all cases have yielded.
 class SeenFields {
@@ -32,6 +43,8 @@ class SeenFields {
         fed_rules_.insert(&rule);
     }
     by_topic_[topic].merge(paths);
+    const std::string key = row.text("key");
+    sample_sites_.insert(key.substr(0, key.find('/')));
   }
 
   std::vector<std::string> missing() {
@@ -41,14 +54,24 @@ class SeenFields {
       for (const streams::TableSpec& table : query.tables)
         if (!table.topic.empty()) add_missing(query, table.topic, table.fields, failures);
     }
-    for (const DeviceRule& rule : folder_.rules)
+    for (const DeviceRule& rule : folder_.rules) {
       if (!fed_rules_.contains(&rule) && rule.alarm != DeviceRule::no_alarm)
-        failures.push_back(fmt::format("rules.toml: the rule for {} needs the field {}, which no sample yields",
-                                       rule.devices, rule.field));
+        failures.push_back(
+            fmt::format("the rule for {} needs the field {}, which no sample yields", rule.devices, rule.field));
+      if (!has_site(rule))
+        failures.push_back(
+            fmt::format("the rule for {} matches no agent of sites.csv, and no site of a sample", rule.devices));
+    }
     return failures;
   }
 
  private:
+  bool has_site(const DeviceRule& rule) const {
+    const auto is_covered = [&](const std::string& site) { return may_cover_site(rule, site); };
+    return folder_.sites.empty() || std::ranges::any_of(sample_sites_, is_covered) ||
+           std::ranges::any_of(folder_.sites, [&](const cli::PlannedSite& site) { return is_covered(site.row.agent); });
+  }
+
   static void add_paths(const json::Object& object, const std::string& prefix, std::set<std::string>& paths) {
     for (const json::Field& field : object) {
       if (field.value.kind == json::Kind::null) continue;
@@ -81,15 +104,23 @@ class SeenFields {
   const Folder& folder_;
   std::map<std::string, std::set<std::string>> by_topic_;
   std::set<const DeviceRule*> fed_rules_;
+  std::set<std::string> sample_sites_;
 };
+
+// Those that are not blank. A file that is absent has none.
+Result<std::vector<std::string>> expected_lines(const std::string& path) {
+  const auto bytes = TAKE(io::file_exists(path) ? cli::read_given_file(path) : std::string());
+  const auto content = TAKE(text::read_whole(bytes, path));
+  std::vector<std::string> lines;
+  for (const std::string& line : text::split(content, '\n'))
+    if (const std::string_view trimmed = text::trim(line); !trimmed.empty()) lines.emplace_back(trimmed);
+  return lines;
+}
 
 // Each line of expected/dead-letters.txt is a part of an expected dead letter's reason.
 Status compare_dead_letters(const std::string& expected, const std::vector<std::string>& letters,
                             TestOutcome& outcome) {
-  const std::string path = expected + "/dead-letters.txt";
-  const auto bytes = TAKE(io::file_exists(path) ? cli::read_given_file(path) : std::string());
-  const auto content = TAKE(text::read_whole(bytes, path));
-  const std::vector<std::string> parts = text::split(content, '\n');
+  const auto parts = TAKE(expected_lines(expected + "/dead-letters.txt"));
   const auto has = [](const std::string& letter, const std::string& part) {
     return letter.find(part) != std::string::npos;
   };
@@ -123,41 +154,76 @@ void require_expectations(const Folder& folder, const std::string& expected, con
     if (rows.contains(query.to) && std::ranges::count(topics, query.to) == 0)
       outcome.failures.push_back(fmt::format(
           "the query {} has results, but there is no {}/{}.jsonl; --update writes it", name, expected, query.to));
-  if (outcome.failures.empty() && topics.empty() && !io::file_exists(expected + "/dead-letters.txt"))
+  if (outcome.failures.empty() && topics.empty() && !io::file_exists(expected + "/dead-letters.txt") &&
+      !io::file_exists(expected + "/alarms.txt"))
     outcome.failures.push_back(fmt::format("there is no {}/TOPIC.jsonl; --update writes them", expected));
 }
 
+Status compare_alarms(const std::string& path, const std::set<std::string>& alarms, TestOutcome& outcome) {
+  const auto lines = TAKE(expected_lines(path));
+  for (const std::string& alarm : alarms)
+    if (!std::ranges::contains(lines, alarm)) outcome.failures.push_back("unexpected alarm: " + alarm);
+  for (const std::string& line : lines)
+    if (!alarms.contains(line)) outcome.failures.push_back("missing alarm: " + line);
+  return Ok{};
+}
+
+// A case without the file says nothing about alarms.
+Status check_alarms(const std::string& expected, const std::set<std::string>& alarms, bool updates,
+                    TestOutcome& outcome) {
+  const std::string path = expected + "/alarms.txt";
+  if (!io::file_exists(path) && (!updates || alarms.empty())) return Ok{};
+  if (!updates) return compare_alarms(path, alarms, outcome);
+  std::string content;
+  for (const std::string& alarm : alarms) content += alarm + '\n';
+  return io::replace_file(path, content, 0644);
+}
+
+// What `edgelog-streams chain` has printed.
+struct ChainOutput {
+  RowsByTopic rows;
+  std::vector<std::string> letters;
+  std::vector<SampleEvent> alarm_results = {};
+};
+
+void take_chain_line(const Folder& folder, const std::string& line, SeenFields& seen, ChainOutput& output) {
+  const json::Object printed = json::Object::parse(line).value_or(json::Object()), row = printed.object("row");
+  const std::string topic = printed.text("topic");
+  if (topic == streams::dead_letter_topic)
+    return output.letters.push_back(
+        fmt::format("query {}: {}: {}", row.text("query"), row.text("key"), row.text("reason")));
+  const std::string& text = output.rows[topic].emplace_back(printed.nested("row"));
+  seen.add(topic, row);
+  if (const auto query = folder.jobs.queries.find(printed.text("query"));
+      query != folder.jobs.queries.end() && !query->second.alarm.empty())
+    output.alarm_results.push_back({topic, row.text("key"), text, 0, {{streams::alarm_header, query->second.alarm}}});
+}
+
 // As a worker finds it. Empty unless the sites agree.
-std::string common_zone_of(const Folder& folder) {
+Result<std::string> common_zone_of(const Folder& folder) {
   std::set<std::string> zones;
-  for (const cli::PlannedSite& site : folder.sites) zones.insert(zone_of(site.row.labels));
-  zones.erase("");
-  return zones.size() == 1 ? *zones.begin() : "";
+  for (const cli::PlannedSite& site : folder.sites) add_zone(site.row.labels, zones);
+  for (const auto& [name, query] : folder.jobs.queries) TRY(folder.jobs.check_zone(query, zones));
+  return zones.size() == 1 ? *zones.begin() : std::string();
 }
 
 Result<TestOutcome> run_case(const Folder& folder, const std::string& name, bool updates, SeenFields& seen) {
   const std::string directory = fmt::format("{}/tests/{}", folder.path, name), expected = directory + "/expected";
   auto samples = TAKE(read_samples(folder, directory));
-  std::vector<std::string> words{"edgelog-streams", "chain", folder.path + "/queries", common_zone_of(folder)};
+  const auto zone = TAKE(common_zone_of(folder));
+  std::vector<std::string> words{"edgelog-streams", "chain", folder.path + "/queries", zone};
   if (!updates && io::file_exists(expected)) words.push_back(expected);
   const auto ended = TAKE(run_program(words, samples.records));
   if (ended.code > 1) return Error{Code::invalid, directory + ": correct the mistake above"};
   TestOutcome outcome{name, {}};
   if (ended.code == 1) outcome.failures.emplace_back("the rows differ; if the change is right, run this with --update");
-  RowsByTopic rows;
-  std::vector<std::string> letters = std::move(samples.refusals);
-  for (const std::string& line : text::split(ended.output, '\n')) {
-    const json::Object printed = json::Object::parse(line).value_or(json::Object()), row = printed.object("row");
-    if (printed.text("topic") == streams::dead_letter_topic) {
-      letters.push_back(fmt::format("query {}: {}: {}", row.text("query"), row.text("key"), row.text("reason")));
-      continue;
-    }
-    rows[printed.text("topic")].emplace_back(printed.nested("row"));
-    seen.add(printed.text("topic"), row);
-  }
-  TRY(compare_dead_letters(expected, letters, outcome));
-  if (updates) TRY(write_expected(directory, rows));
-  require_expectations(folder, expected, rows, outcome);
+  ChainOutput output{{}, std::move(samples.refusals)};
+  for (const std::string& line : text::split(ended.output, '\n')) take_chain_line(folder, line, seen, output);
+  TRY(compare_dead_letters(expected, output.letters, outcome));
+  if (updates) TRY(write_expected(directory, output.rows));
+  const auto alarms = TAKE(alarms_of(folder, samples.events, output.alarm_results));
+  TRY(check_alarms(expected, alarms, updates, outcome));
+  require_expectations(folder, expected, output.rows, outcome);
   return outcome;
 }
 

@@ -24,6 +24,31 @@ Retentions retentions_in(const json::Object& object) {
   return retentions;
 }
 
+std::vector<std::string> quoted_names(const std::set<std::string>& names) {
+  std::vector<std::string> quoted;
+  quoted.reserve(names.size());
+  for (const std::string& name : names) quoted.push_back(json::quoted(name));
+  return quoted;
+}
+
+void add_memory(json::Builder& out, const Memory& memory) {
+  std::vector<std::string> jobs;
+  jobs.reserve(memory.former_jobs.size());
+  for (const JobFile& job : memory.former_jobs)
+    jobs.push_back(json::Builder().text("path", job.path).text("text", job.text).json());
+  out.array("stated", quoted_names(memory.stated)).array("left", quoted_names(memory.left)).array("former_jobs", jobs);
+}
+
+Memory memory_in(const json::Object& fields) {
+  Memory memory;
+  for (const json::Value& name : fields.array("stated")) memory.stated.emplace(name.text);
+  for (const json::Value& name : fields.array("left")) memory.left.emplace(name.text);
+  for (const json::Value& value : fields.array("former_jobs"))
+    if (const auto job = json::Object::parse(value.raw))
+      memory.former_jobs.push_back({job->text("path"), job->text("text")});
+  return memory;
+}
+
 // Files are in base 64, because a CSV table may have any encoding.
 json::Builder& add_content(json::Builder& out, const Definition& definition) {
   json::Builder files;
@@ -62,10 +87,7 @@ bool is_definition_path(std::string_view path) {
 std::string encode(const Definition& definition) {
   json::Builder out;
   out.integer("v", 1).text("kind", "pipeline").integer("serial", definition.serial).text("author", definition.author);
-  std::vector<std::string> topics;
-  topics.reserve(definition.topics.size());
-  for (const std::string& name : definition.topics) topics.push_back(json::quoted(name));
-  out.array("topics", topics);
+  add_memory(out.array("topics", quoted_names(definition.topics)), definition.memory);
   return add_content(out.text("digest", definition.digest()), definition).json();
 }
 
@@ -75,7 +97,8 @@ std::optional<Definition> decode_record(std::string_view signed_text) {
   Definition definition{.serial = fields->integer("serial"),
                         .author = fields->text("author"),
                         .lake = retentions_in(fields->object("lake")),
-                        .former_lake = retentions_in(fields->object("former_lake"))};
+                        .former_lake = retentions_in(fields->object("former_lake")),
+                        .memory = memory_in(*fields)};
   for (const auto& [path, encoded] : fields->object("files").texts()) {
     auto bytes = text::from_base64(encoded);
     if (!bytes || !is_definition_path(path)) return std::nullopt;

@@ -22,6 +22,21 @@ inline constexpr std::string_view queries_prefix = "queries/";
 using Files = std::map<std::string, std::string>;        // by their paths in the folder
 using Retentions = std::map<std::string, std::int64_t>;  // in milliseconds, by topic; 0 is unlimited
 
+// A query, or one connector, as a file of its own.
+struct JobFile {
+  std::string path, text;
+  bool operator==(const JobFile&) const = default;
+};
+
+// What `edgelog plan` must know of this version and earlier ones. No worker depends on it.
+struct Memory {
+  // "topic NAME", "retention NAME" and "partitions NAME" for topics.toml, and "sites" for a list of sites.
+  std::set<std::string> stated = {};
+  std::set<std::string> left = {};        // the settings that only earlier versions have stated
+  std::vector<JobFile> former_jobs = {};  // They wrote where they no longer do. The newest is first.
+  bool operator==(const Memory&) const = default;
+};
+
 struct Definition {
   std::int64_t serial = 0;  // A worker takes only a greater one than it has.
   std::string author = {};
@@ -31,8 +46,9 @@ struct Definition {
   Retentions former_lake = {};
   // That this version or an earlier one has had, so that `edgelog plan` can name those that are left over.
   std::set<std::string> topics = {};
+  Memory memory = {};
 
-  // Equal for definitions that differ only in serial, author and topics. No worker depends on those.
+  // Equal for definitions that differ only in serial, author, topics and memory. No worker depends on those.
   std::string digest() const;
   // Empty if there is no such file.
   std::string file(const std::string& path) const;

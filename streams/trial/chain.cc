@@ -24,10 +24,21 @@ using Topics = std::map<std::string, std::vector<LineRecord>>;
 
 std::string chain_directory() { return std::filesystem::temp_directory_path(); }
 
+bool has_hidden_name(const std::filesystem::path& path) { return path.filename().string().starts_with('.'); }
+
+Status add_query_files_below(const std::string& directory, std::vector<std::string>& files) {
+  const auto own = TAKE(query_files(directory));
+  files.insert(files.end(), own.begin(), own.end());
+  std::error_code error;
+  for (std::filesystem::directory_iterator entry(directory, error), end; !error && entry != end; entry.increment(error))
+    if (!has_hidden_name(entry->path()) && entry->is_directory(error)) TRY(add_query_files_below(entry->path(), files));
+  if (error) return Error{Code::io, fmt::format("read {}: {}", directory, error.message())};
+  return Ok{};
+}
+
 Result<std::list<Query>> checked_queries(const std::string& directory, const std::string& zone) {
-  std::error_code ignored;
-  const auto files =
-      TAKE(std::filesystem::exists(directory, ignored) ? query_files(directory) : std::vector<std::string>());
+  std::vector<std::string> files;
+  if (std::error_code ignored; std::filesystem::exists(directory, ignored)) TRY(add_query_files_below(directory, files));
   Links links;
   std::list<Query> queries;
   std::vector<std::string> errors;
@@ -111,7 +122,7 @@ Result<bool> meets_expectations(const std::string& directory, Topics& topics) {
   std::error_code error;
   for (std::filesystem::directory_iterator entry(directory, error), end; !error && entry != end;
        entry.increment(error)) {
-    if (entry->path().extension() != ".jsonl") continue;
+    if (entry->path().extension() != ".jsonl" || has_hidden_name(entry->path())) continue;
     Expectation expectation;
     TRY(expectation.read(entry->path()));
     for (const LineRecord& record : topics[entry->path().stem()]) TRY(expectation.check(output_of(record)));
@@ -130,7 +141,8 @@ Result<bool> chain(int argc, const char* const* argv) {
   TRY(run_chain(std::move(queries), topics));
   for (const auto& [topic, records] : topics)
     for (const LineRecord& record : records)
-      fmt::print("{{\"topic\":{},\"row\":{}}}\n", json::quoted(topic), flat_json(output_of(record)));
+      fmt::print("{{\"topic\":{},\"query\":{},\"row\":{}}}\n", json::quoted(topic), json::quoted(record.task),
+                 flat_json(output_of(record)));
   return argc == 4 ? meets_expectations(argv[3], topics) : true;
 }
 

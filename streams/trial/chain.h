@@ -1,7 +1,8 @@
 #pragma once
-// `edgelog-streams chain QUERIES ZONE [EXPECTED]`, which `edgelog test`, `plan` and `apply` run. It checks a directory
-// of queries, and runs them over the records of standard input, each after those whose results it reads. It prints
-// every record and result as {"topic":...,"row":...}, and compares those of each TOPIC.jsonl in the directory EXPECTED.
+// `edgelog-streams chain QUERIES ZONE [EXPECTED]`, which `edgelog test`, `plan` and `apply` run. It checks the
+// queries below a directory, and runs them over the records of standard input, each after those whose results it reads.
+// It prints every record and result as {"topic":...,"query":...,"row":...}, and compares those of each TOPIC.jsonl in
+// the directory EXPECTED.
 // ZONE, which may be empty, is that of the sites, for days in a query that names none.
 
 namespace edgelog::streams {

@@ -1,60 +1,21 @@
 """`edgelog plan`, `apply` and `pull` with one secured broker and both workers. tests/deploy/apply_cluster_test.py has three
 installed servers."""
 
-import json
 import re
-import shutil
 import subprocess
 
 import pytest
-from local_pipeline import Pipeline
-from procs import get, write_text
-from security import Security
+from procs import write_text
 
+from tests.cli.pipeline_server import PipelineServer
 from tests.connect.databases import Postgres
 from tests.docs.apply_page_test import write_folder_of_page
 from tests.support import harness
-from tests.support.installation import free_base_port
 
 KEYS = 'sql = "SELECT key, temperature_c FROM climate"\nfrom.climate = { temperature_c = "number" }\nto = "keys"\n'
 
 
-class OneServer(harness.TestCase):
-    def setUp(self):
-        super().setUp()
-        base = free_base_port()
-        self.brokers, self.security = f'127.0.0.1:{base}', Security(self.bin, self.folder / 'security')
-        flags = '--data', self.folder / 'broker', '--admin', f'127.0.0.1:{base + 200}', *self.security.broker_flags(self.brokers)
-        self.start('broker', self.bin / 'edgelog-broker', *flags)
-        self.pipeline = shutil.copytree(harness.ROOT / 'examples/pipeline', self.folder / 'my pipeline')
-        write_text(self.pipeline / 'fleet/sites.csv', 'agent,bundle,zone\nhome,,Europe/Amsterdam\n')
-        self.workers = Pipeline(self.bin, self.pipeline, self.folder, base, self.brokers, security=self.security)
-        self.workers.apply = lambda _: None
-        self.root = self.workers.directory
-        self.addCleanup(self.workers.stop)
-
-    def edgelog(self, *words, code=0, user='admin', stdin=''):
-        done = self.call(
-            'edgelog', *words, '--brokers', self.brokers, *self.security.client_flags(user), stdin=stdin, seconds=300
-        )
-        self.assertEqual(done.returncode, code, done.stdout + done.stderr)
-        return done.stdout + done.stderr
-
-    def on_server(self, command, *flags, code=0, folder=None, stdin=''):
-        return self.edgelog(command, folder or self.pipeline, '--root', self.root, *flags, code=code, stdin=stdin)
-
-    def edit(self, name, old, new):
-        path = self.pipeline / name
-        self.assertIn(old, path.read_text())
-        path.write_text(path.read_text().replace(old, new))
-
-    def status_of(self, worker):
-        code, text = get(f'http://{worker.address}/status')
-        return json.loads(text) if code == 200 else {}
-
-    def running(self):
-        return sorted(job['name'] for worker in self.workers.workers for job in worker.jobs() if job['state'] == 'running')
-
+class OneServer(PipelineServer):
     def plan_in_ci(self):
         """Runs the example's job, and returns what it prints."""
         login = self.security.config('admin').read_text().replace('"admin"', '"ci"').replace('admin.password', 'ci.password')
@@ -76,6 +37,7 @@ class OneServer(harness.TestCase):
         )
         self.assertIn('runs at 2 workers', self.on_server('apply'))
         self.assertEqual(self.running(), ['comfort', 'room-climate', 'rooms'])
+        self.assertIn('Fault: service comfort: no consumer', self.edgelog('flow', code=1))
         self.edit('queries/room-climate.toml', 'strict = true', 'strict=true  # Only the layout differs.')
         self.assertIn('equals the folder', self.plan_in_ci())
         self.edgelog('topic', 'set', 'climate', '--retention', '99d')
@@ -115,7 +77,8 @@ class OneServer(harness.TestCase):
             (self.pipeline / name).write_text(good)
 
         self.edit('connect.toml', 'table = "rooms"', 'table = "absent"')
-        self.assertRegex(self.on_server('apply', code=1), 'source rooms at connect/pipeline: .*absent')
+        self.assertIn('deletes the keys of the topic rooms', self.on_server('apply', code=2))
+        self.assertRegex(self.on_server('apply', '--yes', code=1), 'source rooms at connect/pipeline: .*absent')
         self.edit('connect.toml', 'table = "absent"', 'table = "rooms"')
         for name in ('queries/keys.toml', 'rules.toml', 'logins.toml'):
             (self.pipeline / name).unlink()
@@ -315,5 +278,5 @@ class OneServer(harness.TestCase):
         self.on_server('apply')
         self.assertEqual(len(database.sql('SELECT slot_name FROM pg_replication_slots')), 1)
         (self.pipeline / 'connect.toml').unlink()
-        self.on_server('apply', '--yes')
+        self.assertRegex(self.on_server('apply', '--yes'), '- source rooms.*drops its replication slot')
         self.assertEqual(database.sql('SELECT slot_name FROM pg_replication_slots'), [])

@@ -2,7 +2,14 @@
 
 import shutil
 
+from procs import write_text
+
 from tests.support import harness
+
+DAMP = (
+    'alarm = "Too damp"\nsql = "SELECT key, humidity_percent > 80 AS alarm FROM climate"\n'
+    'from.climate = { humidity_percent = "reading?" }\nto = "damp"\n'
+)
 
 
 class Folder(harness.TestCase):
@@ -77,3 +84,59 @@ class Folder(harness.TestCase):
         link.unlink()
         (self.pipeline / 'rules.toml').rename(self.pipeline / 'rule.toml')
         self.assertIn('rule.toml: expected', self.outcome(2))
+
+    def test_a_file_that_looks_like_a_part_is_refused(self):
+        for name in (
+            'queries/damp.toml.txt',
+            'queries/a/damp.TOML',
+            'queries/a/room-climate.toml',
+            'Queries/damp.toml',
+            'rules.toml.txt',
+            'teams/a/rules.toml',
+            'teams/a/queries/damp.toml',
+            'tests/bathroom/expected/climate.json',
+            'tests/bathroom/messages.txt.txt',
+        ):
+            with self.subTest(name):
+                path = write_text(self.pipeline / name, DAMP)
+                self.assertIn(name, self.outcome(2))
+                path.unlink()
+        write_text(self.pipeline / 'connect/a.toml', '[sink.comfort]\nconnection = "a"\ntopics = ["a"]\n')
+        self.assertIn('has a sink comfort too', self.outcome(2))
+
+    def test_hidden_files_and_backups_are_skipped(self):
+        for name in ('tests/bathroom/expected/._climate.jsonl', 'queries/.old/a.toml', 'queries/a.toml~', '._rules.toml'):
+            write_text(self.pipeline / name, '\0\5Mac OS X')
+        (self.pipeline / 'queries/.#room-climate.toml').symlink_to('user@host.1234')
+        self.outcome(0)
+
+    def test_bundles_share_a_mapping_beside_their_folders(self):
+        (self.pipeline / 'fleet/homes/thermiq.toml').rename(self.pipeline / 'fleet/thermiq.toml')
+        self.outcome(0)
+
+    def test_a_case_says_which_alarms_of_rules_and_queries_fire(self):
+        write_text(self.pipeline / 'queries/alarms/damp.toml', DAMP)
+        limit = '[[rule]]\ndevices = "home/"\nfield = "temperature_c"\n{}\nfor = "{}"\n'
+        write_text(self.pipeline / 'rules/team/a.toml', limit.format('below = 22', '5m'))
+        self.outcome(0, '--update')
+        alarms = self.pipeline / 'tests/bathroom/expected/alarms.txt'
+        self.assertEqual(alarms.read_text(), 'home/TQ-1002: Too damp\nhome/TQ-9999: temperature_c below 22\n')
+        self.outcome(0)
+        write_text(self.pipeline / 'rules/team/a.toml', limit.format('below = 22', '30s'))
+        self.assertIn('unexpected alarm: home/TQ-1002: temperature_c below 22', self.outcome(1))
+        (self.pipeline / 'rules/team/a.toml').unlink()
+        self.assertIn('missing alarm: home/TQ-9999', self.outcome(1))
+
+    def test_a_rule_for_a_misspelt_site_fails(self):
+        self.edit('rules.toml', '*/TQ-1004', 'hom/TQ-1004')
+        self.assertIn('the rule for hom/TQ-1004 matches no agent', self.outcome(1))
+        self.edit('rules.toml', 'hom/', 'ho*/')
+        self.outcome(0)
+
+    def test_days_without_a_zone_are_refused_where_the_sites_differ(self):
+        self.edit('fleet/sites.csv', 'Amsterdam\n', 'Amsterdam\nirv,homes,Irvine,America/Los_Angeles\n')
+        query = 'sql = "SELECT count(*) AS n FROM climate"\nfrom.climate = {}\nto = "daily"\nwindow = "1d"\n'
+        write_text(self.pipeline / 'queries/daily.toml', query)
+        self.assertIn('need a time zone, and the sites have several', self.outcome(2, '--update'))
+        write_text(self.pipeline / 'queries/daily.toml', query + 'zone = "UTC"\n')
+        self.outcome(0, '--update')

@@ -1,6 +1,7 @@
 """`./run up --pipeline` with logins, with a killed worker, and with mistakes in the folder."""
 
 import os
+import re
 import shutil
 import signal
 import subprocess
@@ -70,6 +71,31 @@ class Up(harness.TestCase):
         subprocess.run(['mosquitto_pub', '-h', '127.0.0.1', '-p', str(self.base + 700), '-q', '1', *message], check=True)
         consume = 'edgelog', 'consume', 'room-climate', '--from', 'start', '--brokers', f'127.0.0.1:{self.base}'
         harness.until(lambda: 'Bathroom' in self.call(*consume).stdout, up.tail, SECONDS)
+
+    @pytest.mark.full
+    def test_a_site_has_its_whole_bundle_and_keeps_its_zone_and_the_printed_command_applies_an_edit(self):
+        (self.pipeline / 'fleet/sites.csv').write_text('agent,bundle,clock\nhome,homes,Europe/Amsterdam\n')
+        with (self.pipeline / 'fleet/homes/bundle.toml').open('a') as bundle:
+            bundle.write('time_zone = "${clock}"\nfilters = ["thermiq/+/up"]\n[stream.climate]\npriority = 7\n')
+        up = self.up('first', '--zone', 'Asia/Tokyo')
+        self.await_line(up, 'Ctrl-C stops it')
+        self.assertEqual(up.stop(60), 0)
+        up = self.up('second')
+        self.await_line(up, '"devices"')
+        brokers = '--brokers', f'127.0.0.1:{self.base}'
+        self.assertIn('Asia/Tokyo', self.call('edgelog', 'site', 'list', *brokers).stdout)
+        self.assertIn('"priority" = 7', (self.folder / 'data/home/agent.toml').read_text())
+        port = re.search(r'"home": "127.0.0.1:(\d+)"', up.log.read_text().partition('"devices"')[2])[1]
+        message = '-t', 'thermiq/TQ-1002/up', '-m', '{"ts":"2026-01-01T00:30:00","data":{"temp":215}}'
+        subprocess.run(['mosquitto_pub', '-h', '127.0.0.1', '-p', port, '-q', '1', '-r', *message], check=True)
+        consume = 'edgelog', 'consume', 'climate', '--from', 'start', '--json', *brokers
+        harness.until(lambda: '"1767223800000"' in self.call(*consume).stdout, lambda: self.call(*consume), SECONDS)
+
+        (self.pipeline / 'topics.toml').write_text('[climate]\nretention = "31d"\n')
+        command = re.search(r'apply any other with: (.*)', up.log.read_text())[1]
+        done = subprocess.run(['sh', '-c', command], capture_output=True, text=True, check=False)
+        self.assertEqual(done.returncode, 0, done.stderr)
+        self.assertIn('retention 31d instead of 30d', done.stdout)
 
     @pytest.mark.full
     def test_a_part_that_was_taken_out_of_the_folder_raises_no_alert(self):

@@ -1,0 +1,155 @@
+"""A plan shows all that `edgelog apply` does to the data, and refuses what would spoil it."""
+
+import contextlib
+import os
+import pty
+import select
+import sqlite3
+import subprocess
+
+import pytest
+from local_lake import LocalLake
+from local_pipeline import Pipeline
+from procs import write_text
+
+from tests.cli.pipeline_server import PipelineServer
+from tests.support import harness
+
+QUERY = 'sql = "SELECT key, n FROM climate"\nfrom.climate = { n = "number" }\nto = "plain"\n'
+SINK = '[sink.report]\nconnection = "building"\ntopics = ["plain"]\n'
+SOURCE = '[source.rooms]\nconnection = "building"\ntable = "rooms"\n'
+HOURLY = 'sql = "SELECT key, count(*) AS n FROM climate GROUP BY key"\nfrom.climate = {}\nto = "hourly"\nwindow = "1h"\n'
+TOPICS = '[climate]\npartitions = 1\n'
+
+
+class Effects(PipelineServer):
+    def check_out(self, files, name='folder'):
+        """A file whose text is None is absent."""
+        folder = self.folder / name
+        for path in folder.rglob('*.*'):
+            path.unlink()
+        for path, text in files.items():
+            if text is not None:
+                write_text(folder / path, text)
+        return folder
+
+    def plan(self, files, *flags, code=3):
+        return self.on_server('plan', *flags, folder=self.check_out(files), code=code)
+
+    def apply(self, files, *flags, code=0):
+        return self.on_server('apply', *flags, folder=self.check_out(files), code=code)
+
+    def rows(self):
+        with contextlib.closing(sqlite3.connect(self.root / 'building.db', timeout=30)) as database:
+            has_table = database.execute("SELECT 1 FROM sqlite_master WHERE name = 'plain'").fetchall()
+            return database.execute('SELECT count(*) FROM plain').fetchone()[0] if has_table else 0
+
+    def test_no_job_writes_twice_stops_or_starves_unseen(self):
+        self.workers.start()
+        first = {'topics.toml': TOPICS, 'queries/a/copy.toml': QUERY, 'queries/hourly.toml': HOURLY}
+        first |= {'connect.toml': SOURCE, 'connect/team/report.toml': SINK}
+        self.apply(first)
+        self.edgelog('produce', 'climate', '--key', 'home/hall', stdin='{"n":1}\n{"n":2}\n')
+        harness.until(lambda: self.rows() == 2, 'the table has both events')
+        renamed_query = {'queries/a/copy.toml': None, 'queries/twin.toml': QUERY}
+        renamed_sink = {'connect/team/report.toml': SINK.replace('report', 'table')}
+        for edits, words in (
+            (renamed_query, 'has results of the query copy'),
+            ({'queries/twin.toml': QUERY}, 'has results of the query copy'),
+            ({'queries/a/copy.toml': QUERY.replace('climate', 'weather')}, 'from other input topics'),
+            ({'queries/a/copy.toml': QUERY + 'split = true\n'}, 'has run with split = false'),
+            ({'queries/hourly.toml': HOURLY + 'time = "arrival"\n'}, 'another `time`'),
+            (renamed_sink, 'plain twice, since the sink report has written'),
+            ({'connect/more.toml': SINK.replace('report', 'more')}, 'plain twice, since the sink report writes'),
+            ({'connect.toml': SOURCE.replace('.rooms', '.flats') + 'topic = "rooms"\n'}, 'which the source rooms has written'),
+        ):
+            with self.subTest(words):
+                self.assertIn(words, self.apply(first | edits, '--yes', code=2))
+        self.assertEqual(self.running(), ['copy', 'hourly', 'report', 'rooms'])
+        self.plan(first | renamed_query | {'queries/twin.toml': QUERY + 'start = "latest"\n'})
+        self.plan(first | {'queries/a/copy.toml': None, 'queries/b/copy.toml': QUERY}, code=0)
+        moved = first | {'queries/a/copy.toml': QUERY.replace('"plain"', '"numbers"')}
+        self.assertRegex(self.apply(moved, code=2), 'leaves the sink report without new records(?s:.*)--yes')
+
+        self.apply(first | {'connect/team/report.toml': None}, '--yes')
+        self.assertIn('the sink report has written', self.apply(first | renamed_sink, '--yes', code=2))
+        self.assertRegex(self.plan(first | renamed_sink, '--take-over'), r'\+ sink table. This writes the records of plain twice')
+        self.assertEqual(self.rows(), 2)
+
+    def test_a_rollback_lists_what_stays_until_the_folder_states_it(self):
+        self.workers.start()
+        sites = 'agent,bundle,name\nhome,,=1+1\n'
+        good = {'topics.toml': '[meters]\n', 'fleet/sites.csv': sites}
+        names = 'site,device,given_name\nhome,hall,Hall\n'
+        self.apply({'topics.toml': '[meters]\nretention = "1h"\n', 'fleet/sites.csv': sites + 'shop,,Shop\n', 'devices.csv': names})
+        self.assertRegex(self.apply(good, code=2), '- labels of shop(?s:.*)--yes')
+        self.apply(good, '--yes')
+        self.assertNotIn('Shop', self.edgelog('site', 'list'))
+        left = self.plan(good).splitlines()
+        self.assertEqual([line[:24] for line in left], ['= topic meters: retentio', '= names of home/hall sta'])
+        self.assertIn('retention = "1h"', left[0])
+        self.assertIn('equals', self.plan(good | {'topics.toml': '[meters]\nretention = "1h"\n', 'devices.csv': names}, code=0))
+
+        pulled = self.folder / 'pulled'
+        self.on_server('pull', '--with-names', folder=pulled)
+        self.assertIn("home,,'=1+1", (pulled / 'fleet/sites.csv').read_text())
+        self.on_server('plan', folder=pulled)
+
+    def test_an_answer_holds_only_for_the_plan_and_the_folder_that_it_was_given_for(self):
+        self.workers.start()
+        self.edgelog('topic', 'create', 'climate', '--partitions', '1')
+        mine = self.check_out({'topics.toml': '[climate]\nretention = "1d"\n'}, 'mine')
+        keyboard, terminal = pty.openpty()
+        for end in (keyboard, terminal):
+            self.addCleanup(os.close, end)
+        words = 'apply', mine, '--root', self.root, '--brokers', self.brokers, *self.security.client_flags('admin')
+        asking = subprocess.Popen([self.bin / 'edgelog', *words], stdin=terminal, stdout=terminal, stderr=terminal)
+        self.addCleanup(asking.kill)
+        said = bytearray()
+
+        def has_said(text):
+            while select.select([keyboard], [], [], 0)[0]:
+                said.extend(os.read(keyboard, 4096))
+            return text in said
+
+        harness.until(lambda: has_said(b'to go ahead'), said.decode)
+        self.apply({'topics.toml': TOPICS, 'queries/copy.toml': QUERY})
+        os.write(keyboard, b'apply\n')
+        self.assertEqual(asking.wait(120), 1)
+        harness.until(lambda: has_said(b'! - query copy') and has_said(b'meanwhile'), said.decode)
+        self.assertEqual(self.running(), ['copy'])
+
+        foreign = {'queries/hourly.toml': HOURLY}
+        self.assertIn('shares no job or topic', self.apply(foreign, '--yes', code=2))
+        self.apply(foreign, '--yes', '--take-over')
+        self.assertIn('shares no job or topic', self.apply({'topics.toml': TOPICS}, '--yes', code=2))
+
+    def test_a_folder_as_other_systems_save_it_is_no_difference(self):
+        self.workers.start()
+        lookup = 'sql = "SELECT key, room FROM climate JOIN rooms USING (key)"\nfrom.climate = {}\ntables.rooms = "rooms.csv"\nto = "r"\n'
+        files = {name: (self.pipeline / name).read_text() for name in ('connect.toml', 'rules.toml', 'logins.toml', 'topics.toml')}
+        files |= {'queries/a/lookup.toml': lookup, 'queries/a/rooms.csv': 'key,room\nhome/hall,Café\n'}
+        files |= {'fleet/sites.csv': 'agent,bundle,name\nhome,,Café\n', 'devices.csv': 'site,device,given_name\nhome,hall,Café\n'}
+        self.apply(files)
+        folder = self.folder / 'folder'
+        for encoding, line_end in (('utf-8-sig', '\r\n'), ('utf-16', '\r\n'), ('utf-8', '\r')):
+            with self.subTest(encoding):
+                for name, text in files.items():
+                    (folder / name).write_bytes(text.rstrip().replace('\n', line_end).encode(encoding))
+                self.on_server('plan', folder=folder)
+
+    @pytest.mark.full
+    def test_a_lake_that_returns_with_a_shorter_retention_asks(self):
+        base = self.workers.base_port
+        lake = LocalLake(self.bin, self.folder, base, ['energy'], self.security)
+        self.workers = Pipeline(self.bin, self.pipeline, self.folder, base, self.brokers, security=self.security, lake=lake)
+        self.workers.apply = lambda _: None
+        self.addCleanup(self.workers.stop)
+        self.workers.start()
+        self.apply({'topics.toml': '[doors]\nlake = "3650d"\n[energy]\nlake = "9999d"\n'}, '--timeout', '60s')
+        without = {'topics.toml': '[doors]\n[energy]\n'}
+        self.apply(without, '--yes')
+        harness.until(lambda: 'no longer copies doors' in self.plan(without), 'the lake has ended its offer')
+        self.assertIn('= topic energy: lake = "9999d"', self.plan(without))
+        printed = self.apply({'topics.toml': '[doors]\nlake = "1d"\n[energy]\n'}, code=2)
+        self.assertIn('deletes the rows that the lake has had for more than 1d; it keeps them for 3650d now', printed)
