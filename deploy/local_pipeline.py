@@ -212,7 +212,8 @@ class Pipeline:
 
     def say_how_to_edit(self) -> None:
         if self.is_applied:
-            say(f'after an edit of fleet/ or of a connection, start again; apply any other with: {shlex.join(map(str, self.apply_command()))}')
+            command = shlex.join(map(str, self.apply_command()))
+            say(f'after an edit of fleet/ or of a connection, start again; apply any other with: {command}')
 
     def start(self, seconds: float = 60) -> None:
         self.directory.mkdir(exist_ok=True)

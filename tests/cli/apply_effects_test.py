@@ -81,7 +81,9 @@ class Effects(PipelineServer):
         sites = 'agent,bundle,name\nhome,,=1+1\n'
         good = {'topics.toml': '[meters]\n', 'fleet/sites.csv': sites}
         names = 'site,device,given_name\nhome,hall,Hall\n'
-        self.apply({'topics.toml': '[meters]\nretention = "1h"\n', 'fleet/sites.csv': sites + 'shop,,Shop\n', 'devices.csv': names})
+        self.apply(
+            {'topics.toml': '[meters]\nretention = "1h"\n', 'fleet/sites.csv': sites + 'shop,,Shop\n', 'devices.csv': names}
+        )
         self.assertRegex(self.apply(good, code=2), '- labels of shop(?s:.*)--yes')
         self.apply(good, '--yes')
         self.assertNotIn('Shop', self.edgelog('site', 'list'))
@@ -126,8 +128,11 @@ class Effects(PipelineServer):
 
     def test_a_folder_as_other_systems_save_it_is_no_difference(self):
         self.workers.start()
-        lookup = 'sql = "SELECT key, room FROM climate JOIN rooms USING (key)"\nfrom.climate = {}\ntables.rooms = "rooms.csv"\nto = "r"\n'
-        files = {name: (self.pipeline / name).read_text() for name in ('connect.toml', 'rules.toml', 'logins.toml', 'topics.toml')}
+        lookup = 'sql = "SELECT key, room FROM climate JOIN rooms USING (key)"\n'
+        lookup += 'from.climate = {}\ntables.rooms = "rooms.csv"\nto = "r"\n'
+        files = {
+            name: (self.pipeline / name).read_text() for name in ('connect.toml', 'rules.toml', 'logins.toml', 'topics.toml')
+        }
         files |= {'queries/a/lookup.toml': lookup, 'queries/a/rooms.csv': 'key,room\nhome/hall,Café\n'}
         files |= {'fleet/sites.csv': 'agent,bundle,name\nhome,,Café\n', 'devices.csv': 'site,device,given_name\nhome,hall,Café\n'}
         self.apply(files)

@@ -47,7 +47,10 @@ def files_of(things):
         path, text = {
             'topic': ('topics.toml', f'[{name}]\n' + (value and f'retention = "{value}"\n')),
             'query': (f'queries/{name}.toml', f'sql = "SELECT key, n FROM climate"\nfrom.climate.n = "number"\nto = "{value}"\n'),
-            'sink': (f'connect/{name}.toml', f'[sink.{name}]\nconnection = "building"\ntopics = ["climate"]\ntable = "{value}"\n'),
+            'sink': (
+                f'connect/{name}.toml',
+                f'[sink.{name}]\nconnection = "building"\ntopics = ["climate"]\ntable = "{value}"\n',
+            ),
             'rule': ('rules.toml', f'[[rule]]\ndevices = "home/vat"\nfield = "{name}"\nabove = {value}\n'),
             'login': ('logins.toml', f'[{name}]\nrole = "reader"\ntopics = ["{value}"]\n'),
             'labels': ('fleet/sites.csv', f'{name},,{value}\n'),
@@ -132,7 +135,9 @@ class Pairs(PipelineServer):
     def assert_nothing_is_stored_twice(self):
         stored = {topic: self.results(topic) for topic in ('plain', 'copied', 'other')}
         with contextlib.closing(sqlite3.connect(self.root / 'building.db', timeout=30)) as database:
-            for (table,) in database.execute("SELECT name FROM sqlite_master WHERE name IN ('first', 'second', 'third')").fetchall():
+            for (table,) in database.execute(
+                "SELECT name FROM sqlite_master WHERE name IN ('first', 'second', 'third')"
+            ).fetchall():
                 stored[table] = [number for (number,) in database.execute(f'SELECT n FROM "{table}"')]
         self.assertTrue(any(stored.values()))
         for place, numbers in stored.items():
