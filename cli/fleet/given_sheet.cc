@@ -16,8 +16,7 @@ std::string without_formula_guards(std::string_view cell) {
   std::string text;
   for (std::size_t at = 0; at < cell.size(); ++at) {
     const bool may_begin_cell = at == 0 || cell[at - 1] == ',' || cell[at - 1] == ';';
-    if (cell[at] != '\'' || !may_begin_cell || !needs_guard(cell.substr(at + 1, examined_bytes_max)))
-      text += cell[at];
+    if (cell[at] != '\'' || !may_begin_cell || !needs_guard(cell.substr(at + 1, examined_bytes_max))) text += cell[at];
   }
   return text;
 }

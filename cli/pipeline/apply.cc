@@ -76,9 +76,10 @@ Result<Plan> plan_again(const Planning& planning, const Plan& agreed) {
   for (const std::string& line : news) tell("! " + printable(line));
   TRY(check_not_overtaken(planning.installation, agreed.definition.serial, ""));
   if (news.empty()) return plan;
-  return Error{Code::locked,
-               "the installation has changed since the plan, which lacks the above; nothing was changed, so repeat this "
-               "command"};
+  return Error{
+      Code::locked,
+      "the installation has changed since the plan, which lacks the above; nothing was changed, so repeat this "
+      "command"};
 }
 
 Result<std::vector<std::string>> carry_out(const Planning& planning, const Plan& plan, const ApplyOptions& options) {

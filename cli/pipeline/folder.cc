@@ -170,9 +170,9 @@ Status Jobs::check_zone(const streams::Query& query, const std::set<std::string>
            std::ranges::count(query.topics(), writer.to) > 0;
   };
   if (!query.lacks_zone() || zones.size() < 2 || std::ranges::any_of(queries, gives_days)) return Ok{};
-  return wrong_folder(
-      fmt::format("{}: its windows ({}) need a time zone, and the sites have several ({}); add one, such as zone = \"{}\"",
-                  query.path, query.grid, fmt::join(zones, ", "), *zones.begin()));
+  return wrong_folder(fmt::format(
+      "{}: its windows ({}) need a time zone, and the sites have several ({}); add one, such as zone = \"{}\"",
+      query.path, query.grid, fmt::join(zones, ", "), *zones.begin()));
 }
 
 std::string text_of(const pipeline::ConnectorText& connector) {

@@ -17,7 +17,9 @@ Change* change_of_job(Plan& plan, const std::string& title) {
   return found == plan.changes.end() ? nullptr : &*found;
 }
 
-bool has_route(const JobFlow* job, const Route& route) { return job != nullptr && std::ranges::contains(job->routes, route); }
+bool has_route(const JobFlow* job, const Route& route) {
+  return job != nullptr && std::ranges::contains(job->routes, route);
+}
 
 // Different queries may share a topic, and check_queries() knows when they may not. But no worker notices that another
 // query has filled the pause of one that returns.
@@ -26,7 +28,8 @@ bool would_repeat(const JobHistory& history, const JobFlow& job, const Route& ro
   if (other.title == job.title || std::ranges::none_of(other.routes, meets)) return false;
   if (!job.query || !other.query) return true;
   const auto is_own_past = [&](const JobFlow& old) { return old.title == job.title && has_route(&old, route); };
-  return !other.is_stuck && find_flow(history.after, other.title) == nullptr && std::ranges::any_of(history.past, is_own_past);
+  return !other.is_stuck && find_flow(history.after, other.title) == nullptr &&
+         std::ranges::any_of(history.past, is_own_past);
 }
 
 std::string repetition_text(const Route& route, const JobFlow& other, bool other_stays) {
@@ -40,7 +43,8 @@ std::string repetition_text(const Route& route, const JobFlow& other, bool other
 void check_route_is_free(const Planning& planning, const JobHistory& history, const JobFlow& job, const Route& route,
                          Plan& plan) {
   const auto is_rival = [&](const JobFlow& other) { return would_repeat(history, job, route, other); };
-  const auto staying = std::ranges::find_if(history.after, is_rival), gone = std::ranges::find_if(history.past, is_rival);
+  const auto staying = std::ranges::find_if(history.after, is_rival),
+             gone = std::ranges::find_if(history.past, is_rival);
   const bool stays = staying != history.after.end();
   if (!stays && (gone == history.past.end() || !planning.installation.cluster.topic(route.topic()))) return;
   const std::string effect = repetition_text(route, stays ? *staying : *gone, stays);
@@ -71,8 +75,8 @@ void add_effects_of_sink_route(const JobHistory& history, const JobFlow& job, co
            });
   };
   if (std::ranges::any_of(history.past, has_read_it))
-    change.details.push_back(
-        fmt::format("it continues at its offsets, so the table {} gets only later records of {}", route.to, route.from));
+    change.details.push_back(fmt::format("it continues at its offsets, so the table {} gets only later records of {}",
+                                         route.to, route.from));
 }
 
 void add_effects_of_new_routes(const Planning& planning, const JobHistory& history, const JobFlow& job, Plan& plan) {
@@ -102,9 +106,10 @@ void add_effect_on_slot(const JobFlow& old, const JobFlow* now, Change& change) 
   if (now == nullptr || now->slot_connection.empty())
     change.add_loss("drops its replication slot, so the table's changes from now on cannot be fetched later");
   else if (now->slot_connection != old.slot_connection)
-    change.add_loss(fmt::format("abandons its replication slot, unless the connection {} names the same database; drop "
-                                "it there, or PostgreSQL keeps its WAL",
-                                old.slot_connection));
+    change.add_loss(
+        fmt::format("abandons its replication slot, unless the connection {} names the same database; drop "
+                    "it there, or PostgreSQL keeps its WAL",
+                    old.slot_connection));
 }
 
 bool is_written(const Folder& folder, const std::string& topic) {

@@ -12,7 +12,8 @@ struct Route {
   bool operator==(const Route&) const = default;
   // Whether two jobs with these routes would store the same record twice.
   bool meets(const Route& other) const {
-    return to == other.to && connection == other.connection && (from == other.from || from.empty() || other.from.empty());
+    return to == other.to && connection == other.connection &&
+           (from == other.from || from.empty() || other.from.empty());
   }
   // The topic without which nothing of the route is left.
   const std::string& topic() const { return connection.empty() ? to : from; }
@@ -26,7 +27,7 @@ struct JobFlow {
   std::optional<streams::Query> query = {};
   std::string copied_table = {};     // of a source: its connection, table and key
   std::string slot_connection = {};  // of a source that has a replication slot there
-  bool is_stuck = false;  // A query that no worker can run. Its file may be one that has never written.
+  bool is_stuck = false;             // A query that no worker can run. Its file may be one that has never written.
 };
 using JobFlows = std::vector<JobFlow>;
 

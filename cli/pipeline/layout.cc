@@ -20,7 +20,8 @@ constexpr std::size_t listed_files_max = 100'000, folder_queries_max = 500;
 bool is_among(const auto& names, std::string_view name) { return std::ranges::count(names, name) > 0; }
 
 Error misplaced(const Path& path, std::string_view expected) {
-  return {Code::invalid, fmt::format("{}: expected {}; to have it skipped, begin its name with a dot", path.string(), expected)};
+  return {Code::invalid,
+          fmt::format("{}: expected {}; to have it skipped, begin its name with a dot", path.string(), expected)};
 }
 
 bool is_skipped(const std::filesystem::directory_entry& entry) {
@@ -80,14 +81,16 @@ Status add_settings_below(const Path& root, const std::string& part, std::vector
 bool looks_like_part_file(const Path& path) {
   const std::string name = text::lower_case(path.filename().string());
   return std::ranges::any_of(part_files, [&](std::string_view part) {
-    return name.starts_with(part) || (name.starts_with(part.substr(0, part.find('.') + 1)) && looks_like_settings(path));
+    return name.starts_with(part) ||
+           (name.starts_with(part.substr(0, part.find('.') + 1)) && looks_like_settings(path));
   });
 }
 
 bool lies_in_folder_like_a_part(const Path& path) {
   constexpr std::array names{"queries", "query", "rules", "rule", "connect", "connectors", "topics", "logins"};
   const std::string folder = text::lower_case(path.parent_path().filename().string());
-  return (path.extension() == ".toml" && is_among(names, folder)) || (folder == "fleet" && path.filename() == "sites.csv");
+  return (path.extension() == ".toml" && is_among(names, folder)) ||
+         (folder == "fleet" && path.filename() == "sites.csv");
 }
 
 // The repository may hold other things, such as a service's code, and whatever those keep deeper down is theirs.
@@ -121,8 +124,8 @@ Status add_part(const Path& root, const std::string& name, Layout& layout) {
 }
 
 bool is_file_of_case(const Path& within) {
-  constexpr std::array names{"messages.txt",        "test.toml",           "given", "expected",
-                             "expected/alarms.txt", "expected/dead-letters.txt"};
+  constexpr std::array names{"messages.txt", "test.toml",           "given",
+                             "expected",     "expected/alarms.txt", "expected/dead-letters.txt"};
   const Path folder = within.parent_path();
   return is_among(names, within.string()) ||
          ((folder == "given" || folder == "expected") && within.extension() == ".jsonl");
@@ -130,7 +133,8 @@ bool is_file_of_case(const Path& within) {
 
 bool looks_like_file_of_case(const Path& within) {
   const std::string path = text::lower_case(within.string());
-  if (within.has_parent_path() && !path.contains(".json") && !path.contains(".txt") && !path.contains(".csv")) return false;
+  if (within.has_parent_path() && !path.contains(".json") && !path.contains(".txt") && !path.contains(".csv"))
+    return false;
   constexpr std::array beginnings{"message", "test.t", "given", "expect"};
   return std::ranges::any_of(beginnings, [&](std::string_view beginning) { return path.starts_with(beginning); });
 }

@@ -53,11 +53,10 @@ Status plan_logins(const Planning& planning, const pipeline::Definition& before,
   for (const auto& entry : made) {
     const std::string& name = entry.first;
     if (wanted.contains(name) || !users.contains(name)) continue;
-    plan.changes.push_back(
-        {.mark = '-',
-         .text = "login " + name,
-         .make = [&hooks = planning.hooks, name] { return hooks.remove_login(name); },
-         .loss = "locks out whoever uses it"});
+    plan.changes.push_back({.mark = '-',
+                            .text = "login " + name,
+                            .make = [&hooks = planning.hooks, name] { return hooks.remove_login(name); },
+                            .loss = "locks out whoever uses it"});
   }
   for (const auto& [name, login] : wanted) plan_login(planning.hooks, name, login, users[name], plan);
   return Ok{};

@@ -15,7 +15,8 @@ using JobTexts = std::map<std::string, std::string>;  // by title; equal for job
 
 // A checkout on another system has other line ends, and a spreadsheet adds a byte-order mark.
 std::string lines_of_table(const std::string& bytes) {
-  if (auto lines = text::read_whole(bytes, ""); lines && !bytes.starts_with("SQLite format 3")) return std::move(*lines);
+  if (auto lines = text::read_whole(bytes, ""); lines && !bytes.starts_with("SQLite format 3"))
+    return std::move(*lines);
   std::string lines = bytes + '\n';
   if (!bytes.contains('\0')) std::erase(lines, '\r');  // It is text in another encoding.
   return lines;
@@ -173,7 +174,8 @@ Status plan_jobs(const Planning& planning, const AppliedDefinition& applied, con
   if (!was_applied || !read) add_announced(workers, before);
   const JobTexts after = texts_of(folder.jobs, folder.definition.files, was_applied);
   compare_jobs(std::move(before), after, plan);
-  const JobHistory history = history_of(folder.jobs, jobs, was_applied ? applied.newest->memory : pipeline::Memory(), workers);
+  const JobHistory history =
+      history_of(folder.jobs, jobs, was_applied ? applied.newest->memory : pipeline::Memory(), workers);
   TRY(check_queries(planning, history, zones_of(buildings), plan));
   TRY(add_job_effects(planning, history, plan));
   for (const auto* some : {&workers.reachable, &workers.absent})

@@ -19,7 +19,8 @@ ServiceOutputs services_of(const Logins& logins) {
     const Grant& grant = login.grant;
     if (std::ranges::count(grant.roles, "service") == 0) continue;
     for (const std::string& group : grant.groups.empty() ? std::vector{name} : grant.groups)
-      if (is_whole_name(group)) services[group].insert(services[group].end(), grant.outputs.begin(), grant.outputs.end());
+      if (is_whole_name(group))
+        services[group].insert(services[group].end(), grant.outputs.begin(), grant.outputs.end());
   }
   return services;
 }

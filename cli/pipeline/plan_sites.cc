@@ -42,8 +42,9 @@ Change removal_of_labels(const std::vector<cli::PlannedSite>& dropped, const cli
   }
   Change change{.mark = '-',
                 .text = "labels of " + some_of(agents),
-                .loss = fmt::format("leaves {} that sites.csv lacks without the labels that decide who sees a site and gets its alerts",
-                                    plural(std::ssize(agents), "site"))};
+                .loss = fmt::format(
+                    "leaves {} that sites.csv lacks without the labels that decide who sees a site and gets its alerts",
+                    plural(std::ssize(agents), "site"))};
   if (!with_bundle.empty()) change.details = {"the last bundle stays at " + some_of(with_bundle)};
   return change;
 }
@@ -90,9 +91,10 @@ void list_left_bundles(const Folder& folder, const cli::SiteLog& log, Plan& plan
   for (const cli::PlannedSite& site : folder.sites)
     if (!site.bundle && log.site(site.row.agent).order) agents.push_back(site.row.agent);
   if (!agents.empty())
-    plan.changes.push_back({'=', fmt::format("the last bundle stays at {}, but sites.csv names none; an empty bundle.toml "
-                                             "returns a site to its own settings",
-                                             some_of(agents))});
+    plan.changes.push_back(
+        {'=', fmt::format("the last bundle stays at {}, but sites.csv names none; an empty bundle.toml "
+                          "returns a site to its own settings",
+                          some_of(agents))});
 }
 
 // An offline site whose order waits for it is no drift.

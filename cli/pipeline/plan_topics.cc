@@ -145,8 +145,8 @@ void list_left_lakes(const std::vector<Offer>& lakes, const pipeline::Definition
     if (std::ranges::any_of(lakes, [&](const Offer& lake) { return lake.topics.contains(topic); }))
       plan.changes.push_back(left_setting(topic, fmt::format("lake = \"{}\"", retention_word(ms))));
     else
-      plan.notes.push_back(fmt::format("The lake no longer copies {}; the retention of its rows is {}.", topic,
-                                       retention_word(ms)));
+      plan.notes.push_back(
+          fmt::format("The lake no longer copies {}; the retention of its rows is {}.", topic, retention_word(ms)));
   }
 }
 
@@ -205,8 +205,10 @@ Status plan_left_settings(const Planning& planning, const pipeline::Definition& 
     bytes += setting.size();
   }
   if (bytes > left_bytes_max)
-    plan.obstacles.push_back(fmt::format("{} would stay unstated, which is more than a version can remember; keep some in topics.toml, or delete their topics first",
-                                         plural(std::ssize(memory.left), "setting")));
+    plan.obstacles.push_back(
+        fmt::format("{} would stay unstated, which is more than a version can remember; keep some in topics.toml, or "
+                    "delete their topics first",
+                    plural(std::ssize(memory.left), "setting")));
   return Ok{};
 }
 

@@ -56,7 +56,8 @@ Result<pipeline::Retentions> lake_retentions(Cluster& cluster) {
 }
 
 bool has_stated(const AppliedDefinition& applied, const std::string& setting) {
-  return applied.newest && (applied.newest->memory.stated.contains(setting) || applied.newest->memory.left.contains(setting));
+  return applied.newest &&
+         (applied.newest->memory.stated.contains(setting) || applied.newest->memory.left.contains(setting));
 }
 
 Status pull_topics(Cluster& cluster, const AppliedDefinition& applied, Pulled& pulled) {

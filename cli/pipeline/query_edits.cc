@@ -106,10 +106,12 @@ class QueryCheck {
   Status check_predecessors() {
     for (const JobFlow& old : history_.past) {
       if (!is_predecessor(old)) continue;
-      const auto repeats = TAKE(has_record_since(cluster_, query_.to, has_run() ? 0 : first_own_result(*old.query, query_)));
+      const auto repeats =
+          TAKE(has_record_since(cluster_, query_.to, has_run() ? 0 : first_own_result(*old.query, query_)));
       if (repeats)
         return refuse(fmt::format(
-            "the topic {0} has results of the query {1}, and under a new name they would all count twice; name the file "
+            "the topic {0} has results of the query {1}, and under a new name they would all count twice; name the "
+            "file "
             "{1}.toml again, give it a new topic in `to`, or remove {1} first and then set `start` to a time after its "
             "last result",
             query_.to, old.query->name));
@@ -136,14 +138,16 @@ void check_none_waits_for(const Query& removed, const Jobs& after, Plan& plan) {
 
 }  // namespace
 
-Status check_queries(const Planning& planning, const JobHistory& history, const std::set<std::string>& zones, Plan& plan) {
+Status check_queries(const Planning& planning, const JobHistory& history, const std::set<std::string>& zones,
+                     Plan& plan) {
   const Jobs& jobs = planning.folder.jobs;
   Cluster& cluster = planning.installation.cluster;
   for (const JobFlow& job : history.after) {
     if (!job.query) continue;
     QueryCheck check(cluster, history, job, plan);
     // The way back from an edit that a worker has refused must stay open.
-    if (const JobFlow* const old = find_flow(history.before, job.title); old == nullptr || !old->is_stuck) TRY(check.run());
+    if (const JobFlow* const old = find_flow(history.before, job.title); old == nullptr || !old->is_stuck)
+      TRY(check.run());
     // A query that has run keeps its zone. Away from its server, a worker's own query is known only by its title.
     const auto is_added = [&](const Change& change) { return change.mark == '+' && change.text == job.title; };
     if (check.has_run() || std::ranges::none_of(plan.changes, is_added)) continue;

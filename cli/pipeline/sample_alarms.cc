@@ -46,7 +46,8 @@ class SampleWatcher {
   // The first pass finds the waits that have ended, and the second one raises their alarms.
   std::set<std::string> finish() {
     constexpr std::int64_t year_ms = 366 * 86'400'000LL;
-    for (const std::int64_t at_ms : {now_ms_ + year_ms, now_ms_ + 2 * year_ms}) sensing_.pass(sites_, {at_ms, at_ms}, emit_);
+    for (const std::int64_t at_ms : {now_ms_ + year_ms, now_ms_ + 2 * year_ms})
+      sensing_.pass(sites_, {at_ms, at_ms}, emit_);
     return std::move(alarms_);
   }
 

@@ -81,7 +81,10 @@ Status add_messages(const SampleSite& site, const std::string& path, Samples& sa
     add_record(samples, event.text("stream"), event.text("key"), time_ms, event.value("value").raw,
                event.nested("headers"));
     const auto headers = event.object("headers").texts();
-    samples.events.push_back({event.text("stream"), event.text("key"), std::string(event.value("value").raw), time_ms,
+    samples.events.push_back({event.text("stream"),
+                              event.text("key"),
+                              std::string(event.value("value").raw),
+                              time_ms,
                               {headers.begin(), headers.end()}});
   }
   if (ended.code == 0 || !samples.refusals.empty()) return Ok{};

@@ -38,7 +38,8 @@ Status add_query_files_below(const std::string& directory, std::vector<std::stri
 
 Result<std::list<Query>> checked_queries(const std::string& directory, const std::string& zone) {
   std::vector<std::string> files;
-  if (std::error_code ignored; std::filesystem::exists(directory, ignored)) TRY(add_query_files_below(directory, files));
+  if (std::error_code ignored; std::filesystem::exists(directory, ignored))
+    TRY(add_query_files_below(directory, files));
   Links links;
   std::list<Query> queries;
   std::vector<std::string> errors;
