@@ -207,6 +207,7 @@ Result<Folder> read_folder(const FolderOptions& options, const Hooks& hooks) {
   for (const std::string& path : layout.queries) TRY(add_query(path, origins, folder));
   TRY(add_connectors(layout.connectors, folder));
   TRY(read_settings_files(layout, hooks, folder));
+  folder.definition.memory.stated.emplace(stated_folder);
   folder.definition.topics = folder.jobs.outputs();
   for (const auto& [name, entry] : folder.topics) folder.definition.topics.insert(name);
   TRY(check_definition_fits(folder));

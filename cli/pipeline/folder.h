@@ -13,8 +13,10 @@ namespace edgelog::ops::applying {
 
 inline constexpr const char* author_of_files = "pipeline";  // The member `by` of the rules and names that apply owns.
 
-// Words of pipeline::Memory::stated. A topic's name follows all but the first.
-inline constexpr const char *stated_sites = "sites", *stated_topic = "topic ", *stated_retention = "retention ",
+// Words of pipeline::Memory::stated. Each definition has the first, except those of version 0.10.
+inline constexpr const char *stated_folder = "folder", *stated_sites = "sites";
+// A topic's name follows these.
+inline constexpr const char *stated_topic = "topic ", *stated_retention = "retention ",
                             *stated_partitions = "partitions ";
 
 struct TopicEntry {

@@ -21,15 +21,22 @@ bool has_route(const JobFlow* job, const Route& route) {
   return job != nullptr && std::ranges::contains(job->routes, route);
 }
 
-// Different queries may share a topic, and check_queries() knows when they may not. But no worker notices that another
-// query has filled the pause of one that returns.
+bool meets_any(const JobFlow* job, const Route& route) {
+  return job != nullptr && std::ranges::any_of(job->routes, [&](const Route& own) { return own.meets(route); });
+}
+
+// Different queries may share a topic, and check_queries() has the worker's rule for a new name. But no worker notices
+// that another query has filled the pause of one that returns, or has left the topic to a new one.
+bool query_would_repeat(const JobHistory& history, const JobFlow& job, const Route& route, const JobFlow& other) {
+  const JobFlow* const kept = find_flow(history.after, other.title);
+  if (other.is_stuck || meets_any(kept, route) || find_flow(history.before, job.title) != nullptr) return false;
+  if (find_flow(history.past, job.title) != nullptr) return true;
+  return kept != nullptr && !job.query->start_latest && job.query->start == streams::no_time;
+}
+
 bool would_repeat(const JobHistory& history, const JobFlow& job, const Route& route, const JobFlow& other) {
-  const auto meets = [&](const Route& theirs) { return route.meets(theirs); };
-  if (other.title == job.title || std::ranges::none_of(other.routes, meets)) return false;
-  if (!job.query || !other.query) return true;
-  const auto is_own_past = [&](const JobFlow& old) { return old.title == job.title && has_route(&old, route); };
-  return !other.is_stuck && find_flow(history.after, other.title) == nullptr &&
-         std::ranges::any_of(history.past, is_own_past);
+  if (other.title == job.title || !meets_any(&other, route)) return false;
+  return !job.query || !other.query || query_would_repeat(history, job, route, other);
 }
 
 std::string repetition_text(const Route& route, const JobFlow& other, bool other_stays) {

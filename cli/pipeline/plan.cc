@@ -21,7 +21,7 @@ std::string effect_of(const Change& change) {
 // Its jobs, and the topics that it names or that they write. Version 0.10 did not tell its topics from former ones.
 std::set<std::string> jobs_and_topics_of(const pipeline::Definition& definition) {
   std::set<std::string> names = definition.memory.stated;
-  if (names.empty())
+  if (!names.contains(stated_folder))
     for (const std::string& topic : definition.topics) names.insert(stated_topic + topic);
   std::erase_if(names, [](const std::string& name) { return !name.starts_with(stated_topic); });
   const auto jobs = read_jobs(definition.files);

@@ -59,6 +59,7 @@ class Effects(PipelineServer):
             ({'queries/a/copy.toml': QUERY.replace('climate', 'weather')}, 'from other input topics'),
             ({'queries/a/copy.toml': QUERY + 'split = true\n'}, 'has run with split = false'),
             ({'queries/hourly.toml': HOURLY + 'time = "arrival"\n'}, 'another `time`'),
+            ({'queries/a/copy.toml': QUERY.replace('plain', 'b'), 'queries/twin.toml': QUERY}, 'the query copy has written'),
             (renamed_sink, 'plain twice, since the sink report has written'),
             ({'connect/more.toml': SINK.replace('report', 'more')}, 'plain twice, since the sink report writes'),
             ({'connect.toml': SOURCE.replace('.rooms', '.flats') + 'topic = "rooms"\n'}, 'which the source rooms has written'),

@@ -17,7 +17,7 @@ from tests.support import harness
 
 pytestmark = pytest.mark.full
 
-SEED, PAIRS = int(os.environ.get('EDGELOG_SEED', '1')), 3
+SEED, PAIRS = int(os.environ.get('EDGELOG_SEED', '3')), 3
 SOMETIMES_ABSENT = {
     'topic doors': ['1h', '30d', ''],
     'topic lifts': ['2d', 'unlimited', ''],
