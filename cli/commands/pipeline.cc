@@ -154,7 +154,7 @@ Status plan_command(Call& call) {
   const auto authority = authority_of(call);
   const applying::Installation installation{call.cluster(), call.text("root"),
                                             authority ? std::optional(*authority) : std::nullopt};
-  const auto plan = TAKE(settled_plan({folder, installation, hooks, call.has("take-over")}));
+  const auto plan = TAKE(settled_plan({folder, installation, hooks, call.has("allow-replace")}));
   TRY(print_plan(call, plan));
   if (plan.has_drift()) call.exit_code = exit_drift;
   return Ok{};
@@ -202,7 +202,7 @@ Status apply_command(Call& call) {
   const auto folder = TAKE(folder_with_connections(call, hooks));
   TRY(call.connect());
   const applying::Installation installation{call.cluster(), call.text("root"), authority};
-  return apply_folder(call, {folder, installation, hooks, call.has("take-over")},
+  return apply_folder(call, {folder, installation, hooks, call.has("allow-replace")},
                       {signer, trial, wait, call.has("allow-idle"), call.has("allow-loss"), call.has("json")});
 }
 
@@ -238,14 +238,14 @@ std::vector<Command> pipeline_commands() {
   constexpr Flag sites_flag{"sites", "FILE", "instead of fleet/sites.csv, as for staging"};
   constexpr Flag root_flag{"root", "DIR", "holds etc/edgelog and var/lib; default: /"};
   constexpr Flag authority_flag{"dir", "DIR", "the folder of edgelog-enrol, whose CA signs"};
-  constexpr Flag take_over_flag{"take-over", "", "replace an unrelated folder, or let a job write where another one wrote"};
+  constexpr Flag replace_flag{"allow-replace", "", "replace an unrelated folder, or let a job write where another one wrote"};
   return {
     {"test", "FOLDER", "Send a pipeline's sample messages through its mappings and queries; needs no server", test_command,
      {{"update", "", "write the expected rows instead of comparing them"}, sites_flag}, {"my-pipeline", "my-pipeline --update"}},
     {"plan", "FOLDER", "Show what `apply` would change; exit code 3 if the installation differs", plan_command,
-     {sites_flag, take_over_flag, root_flag, authority_flag}, {"my-pipeline", "my-pipeline --kafka-config planner.toml"}},
+     {sites_flag, replace_flag, root_flag, authority_flag}, {"my-pipeline", "my-pipeline --kafka-config planner.toml"}},
     {"apply", "FOLDER", "Make all servers and sites run a pipeline's folder", apply_command,
-     {{"yes", "", "do not ask before a removal, a deletion or a shorter retention"}, take_over_flag, sites_flag,
+     {{"yes", "", "do not ask before a removal, a deletion or a shorter retention"}, replace_flag, sites_flag,
       {"connection", "NAME=URL", "store this database on this server, and ask for its password; may be repeated"},
       {"trial", "DURATION", "how long a site tries a new bundle; default: 5m"},
       {"wait", "DURATION", "how long to wait for workers, and for a silent site; default: 10m"},

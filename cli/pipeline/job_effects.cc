@@ -55,10 +55,10 @@ void check_route_is_free(const Planning& planning, const JobHistory& history, co
   const bool stays = staying != history.after.end();
   if (!stays && (gone == history.past.end() || !planning.installation.cluster.topic(route.topic()))) return;
   const std::string effect = repetition_text(route, stays ? *staying : *gone, stays);
-  if (!planning.takes_over)
+  if (!planning.may_replace)
     plan.obstacles.push_back(fmt::format(
         "the {} {}; keep one name for this job, or give it {}. If that is meant, as after you have emptied the target, "
-        "add --take-over",
+        "add --allow-replace",
         job.title, effect, route.connection.empty() ? "a new topic" : "a new `table` or connection"));
   else if (Change* const change = change_of_job(plan, job.title))
     change->add_loss(effect);

@@ -34,14 +34,14 @@ std::set<std::string> jobs_and_topics_of(const pipeline::Definition& definition)
 
 // CI passes --yes, so that alone must not let one team's folder remove another's.
 void check_is_same_folder(const Planning& planning, const pipeline::Definition& before, Plan& plan) {
-  if (planning.takes_over || !std::ranges::contains(plan.changes, '-', &Change::mark)) return;
+  if (planning.may_replace || !std::ranges::contains(plan.changes, '-', &Change::mark)) return;
   const std::set<std::string> applied = jobs_and_topics_of(before),
                               wanted = jobs_and_topics_of(planning.folder.definition);
   if (applied.empty() || std::ranges::any_of(wanted, [&](const std::string& name) { return applied.contains(name); }))
     return;
   plan.obstacles.push_back(
       fmt::format("this folder shares no job or topic with the one that {} has applied, and would remove what that "
-                  "has; move its files into subfolders of that one, or add --take-over to replace it",
+                  "has; move its files into subfolders of that one, or add --allow-replace to replace it",
                   before.author));
 }
 

@@ -40,7 +40,7 @@ struct Planning {
   const Folder& folder;
   const Installation& installation;
   const Hooks& hooks;
-  bool takes_over = false;  // --take-over
+  bool may_replace = false;  // --allow-replace
 };
 
 Result<Plan> make_plan(const Planning& planning);

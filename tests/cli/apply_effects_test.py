@@ -74,7 +74,9 @@ class Effects(PipelineServer):
 
         self.apply(first | {'connect/team/report.toml': None}, '--yes')
         self.assertIn('the sink report has written', self.apply(first | renamed_sink, '--yes', code=2))
-        self.assertRegex(self.plan(first | renamed_sink, '--take-over'), r'\+ sink table. This writes the records of plain twice')
+        self.assertRegex(
+            self.plan(first | renamed_sink, '--allow-replace'), r'\+ sink table. This writes the records of plain twice'
+        )
         self.assertEqual(self.rows(), 2)
 
     def test_a_rollback_lists_what_stays_until_the_folder_states_it(self):
@@ -124,7 +126,7 @@ class Effects(PipelineServer):
 
         foreign = {'queries/hourly.toml': HOURLY}
         self.assertIn('shares no job or topic', self.apply(foreign, '--yes', code=2))
-        self.apply(foreign, '--yes', '--take-over')
+        self.apply(foreign, '--yes', '--allow-replace')
         self.assertIn('shares no job or topic', self.apply({'topics.toml': TOPICS}, '--yes', code=2))
 
     def test_a_folder_as_other_systems_save_it_is_no_difference(self):
