@@ -81,12 +81,14 @@ T
     ;;
     sim) cat <<'T'
 ./run sim [KIND ARGS... | --new-seeds | --mutants [NAME...]]   runs the simulators' fixed seeds, or one simulator with ARGS
-  KIND: edge, broker, cluster, transactions, tiered, groups, restore, operator, refill, commands
+  KIND: edge, broker, cluster, transactions, tiered, groups, restore, operator, refill, commands; or history, which plays an
+  operator's random acts on the real programs (tests/history/README.md)
   ./run sim
   ./run sim edge --seed 42 --trace
   ./run sim broker --seeds 1..1000 --jobs 2
   ./run sim --new-seeds                five minutes of random seeds for each simulator, as in the gate
   ./run sim refill --new-seeds --seconds 60
+  ./run sim history --seeds 1..200 --jobs 2 [--bin DIR]
   ./run sim --mutants                  deliberately wrong variants: each must be caught
   ./run sim --mutants --kind broker
 T

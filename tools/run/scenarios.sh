@@ -16,6 +16,7 @@ try_new_seeds() {  # try_new_seeds [ARGS of edgelog-sim]
 }
 
 sim() {
+  [ "${1:-}" != history ] || exec "${module[@]}" tests.history.run "${@:2}"  # It builds the programs unless it gets --bin.
   build release simulators || exit 1
   case "${1:-}" in
     "") stage "simulators: seeds" ctest_stage release "sim|seeds" -j "$jobs" ;;
