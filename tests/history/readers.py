@@ -64,11 +64,12 @@ def table_rows(topic, rows):
 
 @reader("the manual's consumer", QUERIES)
 def manuals_consumer(world, topic):
-    name, file = f'consumer of {topic}', world.folder / f'{topic}.db'
-    if name not in world.programs and world.offsets(topic):
-        world.define(name, sys.executable, harness.ROOT / 'examples/read_results.py', world.brokers, topic, file)
-        world.programs[name].start()
-    return [result_row(row['key'], json.loads(row['value'])) for row in Sqlite(file).rows('results')]
+    for each in set(QUERIES) & set(world.model.folder.queries):
+        if (name := f'consumer of {each}') not in world.programs and world.offsets(each):
+            script = harness.ROOT / 'examples/read_results.py'
+            world.define(name, sys.executable, script, world.brokers, each, world.folder / f'{each}.db')
+            world.programs[name].start()
+    return [result_row(row['key'], json.loads(row['value'])) for row in Sqlite(world.folder / f'{topic}.db').rows('results')]
 
 
 @reader("the sinks' tables", [*EVENT_TOPICS, *QUERIES], needs=['sinks'])
