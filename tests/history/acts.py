@@ -202,6 +202,7 @@ def replace_readings(world, meter, times, kill):
     replaced = [event for event in world.model.events if event not in after.events]
     require(replaced)
     ready_for_command(world)
+    world.await_confirmation(site_of(meter))
     words = 'import', csv_file(world, events), '--site', site_of(meter), '--topic', 'energy', '--replace'
     if any('card' in event.fields for event in replaced):
         world.refuses('a replacement that lacks a stored field is refused', *words, '--yes')

@@ -15,6 +15,49 @@ def passes(*steps, database='sqlite'):
     assert outcome.steps == list(steps), 'an act was impossible, so this is another history'
 
 
+def test_results_keep_the_tables_of_their_time():
+    passes(
+        step('read_meters', meters=('ams/flat-2', 'ams/flat-20'), when='now'),
+        step('read_meters', meters=('ams/flat-2', 'nyc/flat-2'), when='3d 00:30'),
+        step('change_price', site='ams', cents=70),
+        step('read_meters', meters=('ams/flat-2',), when='now'),
+        step('change_tenant', meter='ams/flat-2', tenant='Cedar'),
+        step('read_meters', meters=('ams/flat-2',), when='as 5'),
+        step('import_file', meter='ams/flat-2/kitchen', times=('3d 00:00', '35d 00:30')),
+        step('backdate_tenant', meter='ams/flat-2', days=(35, 1)),
+        step('read_meters', meters=('ams/flat-2',), when='3d 23:59:59.999'),
+        step('undo_import', which=0),
+    )
+
+
+def test_erasures_take_what_they_name_and_outlast_a_restore():
+    passes(
+        step('read_meters', meters=('ams/flat-2', 'ams/flat-2/kitchen', 'ams/flat-20', 'nyc/flat-2'), when='3d 00:30'),
+        step('enter', site='ams', cards=(4711, '0004711'), when='now'),
+        step('break_in', site='ams'),
+        step('send_unknown_format', meter='ams/flat-20', card=4711, when='2d 00:30'),
+        step('back_up'),
+        step('enter', site='nyc', cards=('4711', 4712), when='2d 00:00'),
+        step('erase_person', field='card', card=4711, kill=None),
+        step('erase_until_ambiguous_date', card=4712),
+        step('erase_until_date', meter='ams/flat-2', days=2),
+        step('restore'),
+        step('replay_letters'),
+    )
+
+
+def test_apply_does_what_plan_has_said():
+    passes(
+        step('enter', site='ams', cards=(4711, 4712), when='3d 00:30'),
+        step('rename_sink'),
+        step('add_query', topic='visits'),
+        step('move_query_to_subfolder', topic='unbadged'),
+        step('break_in', site='ams'),
+        step('set_retention', days=3),
+        step('roll_back'),
+    )
+
+
 @pytest.mark.full
 @pytest.mark.again('apache_kafka', '--log', 'apache-kafka')
 def test_new_seeds():

@@ -92,7 +92,7 @@ class World(Installation):
             command[command.index('--data') + 1] = str(self.root / 'var/lib/edgelog-broker')
         self.environment |= {'TZ': 'Asia/Tokyo'}  # the zone of no site
         self.ports = {name: harness.free_port() for name in (*SERVICES, 'console', 'catalog', 'mqtt')}
-        self.programs, self.sites, self.down, self.expired = {}, {}, set(), set()
+        self.programs, self.sites, self.started_at, self.down, self.expired = {}, {}, {}, set(), set()
         self.commands, self.sent, self.serial, self.times = Counter(), Counter(), 0, []
         self.backup, self.imports, self.door_tables, self.delivered = None, {}, {'doors'}, 0
 
@@ -169,6 +169,7 @@ class World(Installation):
         self.down.discard(name)
         self.programs[name].start()
         self.wait(lambda: port_answers(self.ports[name]), f'{name} starts', pause=0.05)
+        self.started_at[name] = time.monotonic()
 
     def bring_all_up(self):
         for name in sorted(self.down):
@@ -270,6 +271,18 @@ class World(Installation):
             self.wait(lambda: 'gateway' in self.down or not agent.metric('backlog_events'), 'a site delivers')  # noqa: B023
         if 'gateway' not in self.down:
             self.delivered = self.serial
+
+    def await_confirmation(self, site):
+        """Until the site has confirmed that it has delivered its past. A heartbeat does that once it has been online for a
+        minute, and a new connection brings the next one forward."""
+
+        def is_confirmed():
+            return self.edgelog('losses', '--site', site, '--json').rows()[0]['complete_until_ms']
+
+        if not is_confirmed():
+            time.sleep(max(self.started_at['gateway'] + 70 - time.monotonic(), 0))
+            self.kill('mqtt')
+            self.wait(is_confirmed, 'a site confirms its deliveries', 2)
 
     def await_end_of_windows(self):
         """A table changes at some moment within a command. No short window with events may end during that command."""
