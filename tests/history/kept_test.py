@@ -6,7 +6,7 @@ from tests.history.play import Setting, given, play, step
 from tests.support import harness
 from tests.support.apache_kafka import require_log
 
-pytestmark = [pytest.mark.needs('lake_readers'), pytest.mark.apart]
+pytestmark = [pytest.mark.full, pytest.mark.needs('lake_readers'), pytest.mark.apart]
 
 
 def passes(*steps, database='sqlite'):
