@@ -43,7 +43,7 @@ Status TableFetch::plan(const std::vector<Offer>& offers) {
   const auto loaded = TAKE(lake::load_table_files({&store_, lake::topic_prefix(topic_.name)}));
   if (const std::optional<lake::TableFiles>& own = loaded)
     own_ = describe_table({}, own->metadata, own->contents.files(), topic_.id);
-  sources_ = offers_of(offers, topic_.name);
+  sources_ = offers_of(offers, topic_.name, QueryResults::included);
   std::erase_if(sources_, [this](const Offer& offer) {
     const KeptTopic& theirs = offer.topics.at(topic_.name);
     return offer.lake == settings_.name || !theirs.oldest_ms || covers(own_, history_of(theirs));

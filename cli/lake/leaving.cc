@@ -37,8 +37,9 @@ Status LeavingLakes::add(Cluster& cluster, const Offer& leaving, const std::vect
     const auto partitions = TAKE(read_partitions(cluster, topic));
     add_loss(withdrawn.topics[topic],
              history_of(kept, log_complete_since_ms(cluster, partitions), io::wall_now().value()));
-    const std::string remedy = offers_of(staying, topic).empty() ? fmt::format("`edgelog setup HOST --lake {}`", topic)
-                                                                 : fmt::format("`edgelog lake fetch {}`", topic);
+    const std::string remedy = offers_of(staying, topic, QueryResults::included).empty()
+                                   ? fmt::format("`edgelog setup HOST --lake {}`", topic)
+                                   : fmt::format("`edgelog lake fetch {}`", topic);
     losses_text_ += fmt::format(
         " Only the lake {} has all of {} since {}, so charts and queries LOSE history; to keep it, first run {} on a "
         "server that stays.",

@@ -117,10 +117,7 @@ Status Announcer::read_table(const ops::Topic& topic, ops::Offer& offer) {
   auto& [metadata, hint] = tables_[topic.name];
   TRY(lake::follow_hint(store_, folder.prefix, metadata, hint, limits_));
   if (!metadata) return Ok{};
-  if (metadata->progress.has_results) {
-    offer.topics.erase(topic.name);
-    return Ok{};
-  }
+  offer.topics.at(topic.name).has_results = metadata->progress.has_results;
   metadata->snapshots.erase(metadata->snapshots.begin(), metadata->snapshots.end() - 1);
   const auto contents = TAKE(folder.read_contents(*metadata));
   ops::KeptTopic& kept = offer.topics.at(topic.name);

@@ -45,7 +45,8 @@ Status check_may_fetch(ops::Cluster& cluster, const ops::Topic& topic) {
 // A compacted topic is not announced, since its table has values that the log's readers may no longer see.
 Status check_is_announced(ops::Cluster& cluster, const std::string& topic) {
   const auto offers = TAKE(ops::read_offers_or_denial(cluster));
-  if (ops::offers_of(offers, topic).empty()) return Error{Code::not_found, "it offers no union read of this topic"};
+  if (ops::offers_of(offers, topic, ops::QueryResults::included).empty())
+    return Error{Code::not_found, "it offers no union read of this topic"};
   return Ok{};
 }
 

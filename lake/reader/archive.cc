@@ -79,6 +79,8 @@ Result<std::vector<OffsetBounds>> Archive::State::bounds_of(const lake::DataFile
 
 bool Archive::has_table() const { return state_->table.has_value(); }
 
+bool Archive::has_results() const { return state_->table && state_->table->metadata.progress.has_results; }
+
 std::optional<MissingPeriod> Archive::missing() const { return as_one(state_->missing); }
 
 const std::vector<lake::LostRows>& Archive::lost_rows() const { return state_->lost; }

@@ -11,6 +11,7 @@
 #include <span>
 
 #include "lake/reader/missing.h"
+#include "lake/reader/query_results.h"
 #include "lake/scan/piece.h"
 #include "lake/scan/selection.h"
 #include "ops/kafka/reader.h"
@@ -23,10 +24,13 @@ enum class Prefer : std::uint8_t { log, lake };
 class Archive {
  public:
   // It fails only if the log does. Without a table, or if the lake does not answer, it has no files and leaves
-  // everything to the log. So do compacted topics and results of queries.
-  static Result<Archive> open(Cluster& cluster, const std::string& topic, lake::Selection selection, Prefer prefer);
+  // everything to the log. So do compacted topics, and a viewer's results of queries. With a table of results, it
+  // prefers the log, and selects by time alone.
+  static Result<Archive> open(Cluster& cluster, const std::string& topic, lake::Selection selection, Prefer prefer,
+                              QueryResults results = QueryResults::left_out);
 
   bool has_table() const;
+  bool has_results() const;
   // What the lake should give and cannot, within the selection's period. History::missing() has the whole list.
   std::optional<MissingPeriod> missing() const;
   // The log deleted events before this time that the table never got, or does not show this viewer. Or it is 0.

@@ -36,7 +36,8 @@ Status check_is_announced_table(const std::string& name, const KeptTopic& announ
 // Once there is a table, the log's ends are asked for after its version, so its positions cannot be ahead of them.
 class Opening {
  public:
-  Opening(Cluster& cluster, Archive::State& state, Prefer prefer) : cluster_(cluster), state_(state), prefer_(prefer) {}
+  Opening(Cluster& cluster, Archive::State& state, Prefer prefer, QueryResults results)
+      : cluster_(cluster), state_(state), prefer_(prefer), results_(state.shows ? QueryResults::left_out : results) {}
   Status run();
 
  private:
@@ -63,7 +64,8 @@ class Opening {
 
   Cluster& cluster_;
   Archive::State& state_;
-  const Prefer prefer_;
+  Prefer prefer_;
+  const QueryResults results_;
   Topic topic_;
   std::vector<Offer> announced_;  // The opened table's figures replace those of its lake.
   std::vector<PartitionInLog> in_log_;
@@ -78,7 +80,7 @@ Status Opening::run() {
   const auto all = read_offers_or_denial(cluster_);
   if (!all) return do_without_offers(all.error());
   announced_ = *all;
-  const std::vector<Offer> offers = offers_of(*all, state_.topic);
+  const std::vector<Offer> offers = offers_of(*all, state_.topic, results_);
   if (!offers.empty()) TRY(open_best_table(offers));
   if (state_.table) return cut_partitions();
   if (offers.empty() && !holes_of_lost_tables().empty()) TRY(read_log_ranges());
@@ -92,6 +94,7 @@ std::vector<lake::Hole> Opening::holes_of_lost_tables() const {
   for (const Offer& offer : announced_) {
     const auto kept = offer.topics.find(state_.topic);
     const std::optional<LostHistory> lost = kept == offer.topics.end() ? std::nullopt : kept->second.lost;
+    if (lost && kept->second.has_results && results_ == QueryResults::left_out) continue;
     if (!lost || (!in_log_.empty() && log_is_whole() && !lost->has_former_log)) continue;
     if (const auto hole = hole_of(*lost, announced_, state_.topic, io::wall_now().value())) holes.push_back(*hole);
   }
@@ -122,13 +125,18 @@ Status Opening::open_table(const Offer& offer) {
   auto table = TAKE(open_remote_table(cluster_, offer.lake, offer.urls, topic_));
   if (table.metadata.progress.eras.empty())
     return Error{Code::io, fmt::format("no worker with union_read writes the lake {} yet", printable(offer.lake))};
-  if (table.metadata.progress.has_results) return Ok{};
+  if (table.metadata.progress.has_results && results_ == QueryResults::left_out) return Ok{};
   std::vector<const lake::DataFile*> files;
   for (const lake::DataFile& file : table.files) files.push_back(&file);
   const KeptTopic& kept = offer.topics.at(state_.topic);
   const KeptTopic present = describe_table(kept, table.metadata, files, topic_.id);
   TRY(check_is_announced_table(offer.lake, kept, present, table.metadata));
   std::ranges::find(announced_, offer.lake, &Offer::lake)->topics.at(state_.topic) = present;
+  if (table.metadata.progress.has_results) {
+    prefer_ = Prefer::log;  // The table lacks the early results of open windows.
+    const lake::Selection& asked = state_.selection;
+    state_.selection = {.from_ms = asked.from_ms, .to_ms = asked.to_ms, .clock = asked.clock};
+  }
   state_.producer_column = lake::producer_column_in(table.metadata.columns);
   for (const lake::DataFile& file : table.files)
     if (state_.selection.may_be_in(file) && may_have_arrived(state_.selection, file, table.metadata))
@@ -306,10 +314,11 @@ void Opening::note_missing_by_restore(Kind kind, std::int64_t to_ms, const std::
 
 }  // namespace
 
-Result<Archive> Archive::open(Cluster& cluster, const std::string& topic, lake::Selection selection, Prefer prefer) {
+Result<Archive> Archive::open(Cluster& cluster, const std::string& topic, lake::Selection selection, Prefer prefer,
+                              QueryResults results) {
   auto state = std::make_shared<State>(
       State{topic, std::move(selection), cluster.options().shows, TakenBack(cluster.options())});
-  TRY(Opening(cluster, *state, prefer).run());
+  TRY(Opening(cluster, *state, prefer, results).run());
   return Archive(std::move(state));
 }
 

@@ -9,8 +9,9 @@
 
 namespace edgelog::ops {
 
-Result<History> History::open(Cluster& cluster, const std::string& topic, lake::Selection selection, Prefer prefer) {
-  auto archive = TAKE(Archive::open(cluster, topic, std::move(selection), prefer));
+Result<History> History::open(Cluster& cluster, const std::string& topic, lake::Selection selection, Prefer prefer,
+                              QueryResults results) {
+  auto archive = TAKE(Archive::open(cluster, topic, std::move(selection), prefer, results));
   MissingPeriods missing = archive.state().missing;
   const auto expired = TAKE(expired_period(cluster, archive));
   if (expired) add_missing(missing, *expired);

@@ -16,7 +16,8 @@ namespace edgelog::ops {
 class History {
  public:
   // It fails only if the log does. The cluster knows the topic.
-  static Result<History> open(Cluster& cluster, const std::string& topic, lake::Selection selection, Prefer prefer);
+  static Result<History> open(Cluster& cluster, const std::string& topic, lake::Selection selection, Prefer prefer,
+                              QueryResults results = QueryResults::left_out);
 
   const Archive& archive() const { return archive_; }
   // Those that meet the selection. Whoever goes on in spite of them must say so.

@@ -117,7 +117,7 @@ void LookBack::keep(const History& history) {
 }
 
 Status LookBack::open_history(Cluster& cluster) {
-  const auto history = TAKE(History::open(cluster, topic_, selection_, Prefer::log));
+  const auto history = TAKE(History::open(cluster, topic_, selection_, Prefer::log, QueryResults::included));
   keep(history);
   return Ok{};
 }
@@ -126,7 +126,8 @@ Status LookBack::open_history(Cluster& cluster) {
 void LookBack::open_for_refills() {
   Cluster cluster(login_);
   const Status reached = cluster.refresh(topic_);
-  const auto history = reached ? History::open(cluster, topic_, selection_, Prefer::log) : reached.error();
+  const auto history =
+      reached ? History::open(cluster, topic_, selection_, Prefer::log, QueryResults::included) : reached.error();
   if (history && history->archive().has_table()) {
     for_refills_ = history->archive();
     return;

@@ -61,7 +61,7 @@ bool covers(const KeptTopic& kept, const LostHistory& history) {
 }
 
 bool is_covered(const std::vector<Offer>& offers, const std::string& topic, const LostHistory& history) {
-  return std::ranges::any_of(offers_of(offers, topic),
+  return std::ranges::any_of(offers_of(offers, topic, QueryResults::included),
                              [&](const Offer& offer) { return covers(offer.topics.at(topic), history); });
 }
 
@@ -76,7 +76,7 @@ std::optional<lake::Hole> hole_of(const LostHistory& lost, const std::vector<Off
                                   std::int64_t now_ms) {
   const bool has_expired = lost.retention_ms > 0 && now_ms - lost.retention_ms > lost.noticed_ms;
   if (lost.from_ms >= lost.until_ms || has_expired || is_covered(offers, topic, lost)) return std::nullopt;
-  const std::vector<Offer> keeping = offers_of(offers, topic);
+  const std::vector<Offer> keeping = offers_of(offers, topic, QueryResults::included);
   const bool is_certain = keeping.empty() || !begins_by(keeping[0].topics.at(topic), lost.from_ms);
   return lake::Hole{is_certain ? lake::Hole::Cause::lost_table : lake::Hole::Cause::lost_part_of_table,
                     std::max(lost.from_ms, lake::Hole::unknown_start), lost.until_ms, lost.noticed_ms};

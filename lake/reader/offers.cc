@@ -55,6 +55,7 @@ KeptTopic kept_topic_in(const json::Object& table) {
   if (table.has("epoch")) kept.epoch = table.integer("epoch");
   kept.lost_until_ms = table.integer("lost_until_ms");
   kept.is_awaited = table.has("awaited");
+  kept.has_results = table.has("results");
   kept.table = table.text("table");
   kept.topic_id = table.text("topic_id");
   if (table.has("lost")) kept.lost = lost_history_in(table.object("lost"));
@@ -124,6 +125,7 @@ std::string encode_offer(const Offer& offer) {
     table.integer("lost_until_ms", kept.lost_until_ms).integer("epoch", kept.epoch);
     if (kept.oldest_ms) table.integer("oldest_ms", *kept.oldest_ms);
     if (kept.is_awaited) table.boolean("awaited", true);
+    if (kept.has_results) table.boolean("results", true);
     if (!kept.table.empty()) table.text("table", kept.table).text("topic_id", kept.topic_id);
     if (kept.lost) table.raw("lost", lost_history_json(*kept.lost));
     if (kept.former) table.raw("former", former_topic_json(*kept.former));
@@ -169,8 +171,12 @@ Result<std::vector<Offer>> read_offers_or_denial(Cluster& cluster) {
   return offers;
 }
 
-std::vector<Offer> offers_of(std::vector<Offer> offers, const std::string& topic) {
-  std::erase_if(offers, [&](const Offer& offer) { return offer.urls.empty() || !offer.topics.contains(topic); });
+std::vector<Offer> offers_of(std::vector<Offer> offers, const std::string& topic, QueryResults results) {
+  std::erase_if(offers, [&](const Offer& offer) {
+    const auto kept = offer.topics.find(topic);
+    return offer.urls.empty() || kept == offer.topics.end() ||
+           (kept->second.has_results && results == QueryResults::left_out);
+  });
   std::ranges::stable_sort(offers, {}, [&](const Offer& offer) {
     const KeptTopic& kept = offer.topics.at(topic);
     return std::pair(kept.oldest_ms.value_or(INT64_MAX), kept.complete_since_ms);

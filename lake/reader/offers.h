@@ -1,6 +1,7 @@
 #pragma once
 // What lakes announce in the log: where their catalogs are, and which topics they keep for union reads.
 // docs/internals/formats.md has the record. Only administrators and the role `lake` may write one.
+#include "lake/reader/query_results.h"
 #include "ops/kafka/cluster.h"
 
 namespace edgelog::ops {
@@ -36,6 +37,7 @@ struct KeptTopic {
   std::string table = {}, topic_id = {};
   std::optional<LostHistory> lost = {};
   std::optional<FormerTopic> former = {};  // Only under former_cluster_key.
+  bool has_results = false;                // A query has written to the topic.
   bool operator==(const KeptTopic&) const = default;
 };
 
@@ -58,6 +60,7 @@ Result<std::vector<Offer>> read_offers(Cluster& cluster);
 // The same, but such a login gets Code::denied.
 Result<std::vector<Offer>> read_offers_or_denial(Cluster& cluster);
 // Those that have a catalog and the topic, with the most complete table first.
-std::vector<Offer> offers_of(std::vector<Offer> offers, const std::string& topic);
+std::vector<Offer> offers_of(std::vector<Offer> offers, const std::string& topic,
+                             QueryResults results = QueryResults::left_out);
 
 }  // namespace edgelog::ops

@@ -40,7 +40,11 @@ EventView view_of_row(const lake::Event& made, Buffer& headers) {
 class Window {
  public:
   Window(const Archive& archive, const Search& search, Range range, std::size_t bytes_max)
-      : archive_(archive), search_(search), maker_(archive.columns()), range_(range), bytes_max_(bytes_max) {}
+      : archive_(archive),
+        search_(search),
+        maker_(archive.columns(), archive.has_results()),
+        range_(range),
+        bytes_max_(bytes_max) {}
 
   const Range& range() const { return range_; }
 
@@ -148,6 +152,21 @@ Result<EarlierEvents::Step> search_rows(const Archive& archive, const Search& se
   EarlierEvents::Step step{window.take(), std::nullopt};
   step.reached_ms = step.found.empty() ? first_time_in(files, search, range) : step.found.back().time_ms;
   return step;
+}
+
+Status visit_rows(const Archive& archive, Range range, const std::function<Status(const EventView&)>& visit) {
+  constexpr std::size_t step_bytes_max = 64 << 20;
+  Buffer headers;
+  while (range.size() > 0) {
+    const auto step = TAKE(search_rows(archive, {}, range, step_bytes_max));
+    for (const Event& found : step.found) {
+      std::vector<lake::EventHeader> named;
+      for (const auto& [name, value] : found.headers) named.push_back({name, value});
+      TRY(visit(
+          view_of_row({found.partition.value(), found.offset, found.time_ms, found.key, found.value, named}, headers)));
+    }
+  }
+  return Ok{};
 }
 
 }  // namespace edgelog::ops

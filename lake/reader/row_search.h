@@ -9,4 +9,7 @@ namespace edgelog::ops {
 Result<EarlierEvents::Step> search_rows(const Archive& archive, const Search& search, Range& range,
                                         std::size_t bytes_max);
 
+// Passes all rows of the range as records, without their senders. An error of `visit` ends it.
+Status visit_rows(const Archive& archive, Range range, const std::function<Status(const EventView&)>& visit);
+
 }  // namespace edgelog::ops

@@ -8,9 +8,12 @@
 #include "common/json/object.h"
 #include "common/json/writer.h"
 #include "common/text/base64.h"
+#include "common/text/event_columns.h"
+#include "common/text/relayed.h"
 #include "common/text/uncertain_time.h"
 #include "lake/requests/exact_numbers.h"
 #include "lake/rows/fixed_columns.h"
+#include "lake/rows/results.h"
 
 namespace edgelog::lake {
 namespace {
@@ -52,7 +55,8 @@ std::string key_of(const Rows& rows, std::size_t row) {
   return key.append(text_in(rows, fixed::device, row).value_or(""));
 }
 
-RecordMaker::RecordMaker(const Columns& columns) : columns_(columns), producer_(producer_column_in(columns)) {
+RecordMaker::RecordMaker(const Columns& columns, bool has_results)
+    : columns_(columns), producer_(producer_column_in(columns)), has_results_(has_results) {
   for (std::size_t i = 0; i < columns.size(); ++i) {
     const Column& column = columns[i];
     if (column.dropped() || column.nested) continue;
@@ -66,6 +70,17 @@ RecordMaker::RecordMaker(const Columns& columns) : columns_(columns), producer_(
       header_column_ = i;
   }
   if (producer_ != no_column) needed_.push_back(producer_);
+  if (!has_results) return;
+  for (const std::size_t i : fields_) {
+    const bool is_text = columns[i].type == Type::text;
+    if (is_text && columns[i].field == key_field)
+      results_.key = i;
+    else if (is_text && columns[i].field == query_field)
+      results_.query = i;
+    else
+      (columns[i].field == "window_start_ms" ? results_.first : results_.others).push_back(i);
+  }
+  std::ranges::stable_partition(results_.others, [&](std::size_t i) { return columns[i].field != "retracted"; });
 }
 
 Event RecordMaker::make(const Rows& rows, std::size_t row) {
@@ -77,14 +92,43 @@ Event RecordMaker::make(const Rows& rows, std::size_t row) {
   event.offset = cell_in(rows, fixed::offset, row).value_or(0);
   event.at_ms = cell_in(rows, fixed::arrival_time, row).value_or(-1000) / 1000;
   event.producer = cell_in(rows, producer_, row);
-  if (cell_in(rows, fixed::device, row)) event.key = kept_.emplace_back(key_of(rows, row));
   make_headers(rows, row);
   event.headers = headers_;
-  take_misfits(rows, row, event);  // They come first, since the last of two equal names counts.
-  add_fields(rows, row);
+  if (is_result()) {
+    make_result(rows, row, event);
+  } else {
+    if (cell_in(rows, fixed::device, row)) event.key = kept_.emplace_back(key_of(rows, row));
+    take_misfits(rows, row, event);  // They come first, since the last of two equal names counts.
+    add_fields(rows, row, fields_);
+  }
   value_ += '}';
   if (cell_in(rows, fixed::tombstone, row) != 1) event.value = text_in(rows, fixed::raw, row).value_or(value_);
   return event;
+}
+
+bool RecordMaker::is_result() const {
+  return has_results_ &&
+         (has_header("edgelog.query") || has_header("edgelog.writer") || has_header(text::relay_header));
+}
+
+// The cells `site` and `device` may hold the result's own fields. One that equals the key's part cannot be told from
+// it, and is left out.
+void RecordMaker::make_result(const Rows& rows, std::size_t row, Event& event) {
+  add_fields(rows, row, results_.first);
+  take_misfits(rows, row, event);
+  if (!event.key) event.key = text_in(rows, results_.key, row);
+  if (!event.key && !cell_in(rows, results_.query, row) && cell_in(rows, fixed::device, row))
+    event.key = kept_.emplace_back(key_of(rows, row));
+  const text::EventPlace place = text::event_place(event.key);
+  const auto add_own = [&](std::string_view name, std::size_t column, std::optional<std::string_view> of_key) {
+    const auto own = text_in(rows, column, row);
+    if (!own || own == of_key) return;
+    begin_member(name);
+    json::append_string(value_, *own);
+  };
+  add_own("site", fixed::site, place.site);
+  add_own("device", fixed::device, place.device);
+  add_fields(rows, row, results_.others);
 }
 
 std::vector<json::Field> RecordMaker::members_in(const Rows& rows, std::size_t column, std::size_t row) {
@@ -128,9 +172,9 @@ void RecordMaker::take_misfits(const Rows& rows, std::size_t row, Event& event) 
   }
 }
 
-void RecordMaker::add_fields(const Rows& rows, std::size_t row) {
+void RecordMaker::add_fields(const Rows& rows, std::size_t row, std::span<const std::size_t> fields) {
   const bool is_marked = has_header(text::uncertain_header);
-  for (const std::size_t index : fields_) {
+  for (const std::size_t index : fields) {
     const Column& column = columns_[index];
     const auto cell = cell_in(rows, index, row);
     if (!cell || (is_marked && column.field == "time_uncertain")) continue;  // The lake made that of the header.

@@ -123,6 +123,7 @@ Status Period::read_scope(ops::Cluster& cluster, std::size_t source, const Scope
   const auto history = TAKE(open_history(cluster, source, scope));
   auto ranges = TAKE(history.log_ranges(cluster));
   Pass pass{source, scope, suffices, history, std::move(ranges)};
+  if (history.archive().has_results()) return read_results(cluster, pass);
   const auto is_void = has_hiding_field(history.archive().columns(), scope, asked_times(question_),
                                         [&](const Scope& wider) { return open_history(cluster, source, wider); });
   inputs_[source].is_void |= is_void && *is_void;

@@ -116,6 +116,8 @@ class Period {
   Result<ops::History> open_history(ops::Cluster& cluster, std::size_t source, const Scope& scope) const;
   Status learn_from_history(Pass& pass);
   Status read_lake(Pass& pass);
+  Status read_results(ops::Cluster& cluster, Pass& pass);
+  Status read_result_rows(Pass& pass, const ops::Range& range);
   // These are in unread_fields.cc.
   Status visit_ranges(ops::Cluster& cluster, std::size_t source, std::vector<ops::Range> ranges,
                       const ops::Reader::Visit& visit) const;

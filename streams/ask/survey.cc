@@ -158,7 +158,10 @@ void Survey::rename_members(const Event& event, Origin origin) {
 Status Survey::take(const Event& event, Origin origin, std::string& reduced) {
   TRY(read_members(event.value.value_or("")));
   rename_members(event, origin);
-  has_device_of_key_ |= !keeps_own_field(event, origin, "device");
+  // A result from the lake lacks a field `device` that equals its key's.
+  const auto is_own_device = [](const json::Field& member) { return member.name == "device"; };
+  has_device_of_key_ = has_device_of_key_ || !keeps_own_field(event, origin, "device") ||
+                       (event.revision && std::ranges::none_of(members_, is_own_device));
   const auto is_own_site = [this](const json::Field& member) { return is_site(member.name); };
   if (names_site_ && !has_site_of_key_ && text::event_place(event.key).site)
     has_site_of_key_ = !event.revision || std::ranges::none_of(members_, is_own_site);

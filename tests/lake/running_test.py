@@ -58,6 +58,41 @@ class Years(harness.TestCase):
         queries.await_results('total', 'wh', {('north/a', 0): 12})
         self.assertEqual([one['value']['wh'] for one in queries.records('total')], [10, 11, 12])
 
+    def test_results_are_read_from_the_lake_with_the_last_correction_of_each(self):
+        world, queries = self.world, self.queries
+
+        def ask(sql, *flags):
+            return world.edgelog('query', sql, '--csv', *flags).splitlines()[1:]
+
+        world.edgelog('topic', 'create', 'out-days', '--retention', 'unlimited')
+        self.lake.topics.append('out-days')
+        self.lake.start()
+        self.send('north/a', 30, 20, 20, 10)
+        sql = "SELECT site || '/all' AS key, 'berlin' AS site, 'all' AS device, sum(wh) AS wh FROM climate GROUP BY 1"
+        queries.add('days', sql, SUMS[1], 'window = "1d"')
+        queries.restart()
+        wanted = {('north/all', day(30)): 1, ('north/all', day(20)): 2, ('north/all', day(10)): 1}
+        queries.await_results('days', 'wh', wanted)
+        self.send('north/a', 30, late=True)
+        queries.await_results('days', 'wh', wanted | {('north/all', day(30)): 2})
+        self.lake.catch_up('out-days')
+        self.lake.await_offer('out-days')
+        world.trim('out-days')
+        self.assertEqual(ask('SELECT count(*), sum(wh) FROM "out-days"'), ['3,5'])
+        printed = world.edgelog('consume', 'out-days', '--from', '25d', '--to', '15d', '--json').splitlines()
+        self.assertEqual(
+            [(one['key'], one['value']) for one in map(json.loads, printed)],
+            [('north/all', {'window_start_ms': day(20), 'site': 'berlin', 'wh': 2})],
+        )
+
+        # The table now keeps a row that the log has corrected.
+        self.lake.start(commit_every='1h')
+        self.send('north/a', 20, late=True)
+        queries.await_results('days', 'wh', {('north/all', day(20)): 3})
+        by_device = 'SELECT key, device, count(*), sum(wh) FROM "out-days" WHERE site = \'berlin\' GROUP BY 1, 2'
+        until(lambda: 'running' in dict(self.lake.states()), 'the lake answers')
+        self.assertEqual(ask(by_device, '--from', '25d'), ['north/all,all,2,4'])
+
     def test_a_query_starts_before_the_log_without_alarms_and_corrects_those_windows(self):
         queries = self.queries
         self.send('north/a', 400, 400, 200, 100, 3)

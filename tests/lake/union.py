@@ -22,7 +22,7 @@ class Lake:
         self.process = Process(name, [world.bin / 'edgelog-connect', '--config', self.file], world.folder / f'{name}.log')
         world.started.callback(self.process.stop)
 
-    def start(self, more: str = 'union_read = true', store: str = '', user: str = 'lake') -> 'Lake':
+    def start(self, more: str = 'union_read = true', store: str = '', user: str = 'lake', commit_every: str = '100ms') -> 'Lake':
         log, store = self.world.log, store or f'url = "{self.folder}"'
         # Apache Kafka knows only admin by PLAIN, and Debian 12's librdkafka fails its SCRAM.
         login = log.login(user) if self.world.ours else log.login('admin', 'PLAIN')
@@ -32,7 +32,7 @@ class Lake:
         write_text(
             self.file,
             f'brokers = {json.dumps(log.brokers.split(","))}\nadmin = "127.0.0.1:{self.admin}"\n'
-            f'[lake.{self.name}]\ntopics = {json.dumps(self.topics)}\ncommit_every = "100ms"\n{store}\n{more}\n'
+            f'[lake.{self.name}]\ntopics = {json.dumps(self.topics)}\ncommit_every = "{commit_every}"\n{store}\n{more}\n'
             f'[lake.{self.name}.catalog]\nlisten = "127.0.0.1:{self.port}"\nurl = "https://localhost:{self.port}"\n'
             f'certificate_file = "{log.certificate}"\nkey_file = "{log.key}"\n'
             f'tokens_file = "{self.world.secret("token-of-the-lake")}"\n[kafka]\n"session.timeout.ms" = "6000"\n'
