@@ -4,7 +4,7 @@
 #include <utility>
 
 #include "cloud-broker/group/coordinator.h"
-#include "common/wire/lake_wait.h"
+#include "common/wire/sink_wait.h"
 
 namespace edgelog::broker::group {
 
@@ -141,8 +141,7 @@ bool Coordinator::offset_expired(const Group& group, const std::string& topic, c
                                  WallMillis wall, const std::optional<std::set<std::string>>& subscribed) const {
   const bool settled = group.is<Stable>() || !group.consumers.members.empty();
   if (!group.is_empty() && !(settled && subscribed && !subscribed->contains(topic))) return false;
-  // Retention waits for a lake by its offsets, so they must outlast any stop of the lake.
-  if (group.is_empty() && wire::is_group_of_lake(group.id)) return false;
+  if (group.is_empty() && wire::outlasts_any_stop(group.id, offset.metadata)) return false;
   if (offset.expires_at) return *offset.expires_at <= without_jumps(settings_.clock_jumps, offset.committed_at, wall);
   const bool by_state = group.is_empty() && !group.protocol_type.empty() && group.state_since.value() >= 0;
   const WallMillis since = by_state ? std::max(group.state_since, offset.committed_at) : offset.committed_at;

@@ -3,10 +3,11 @@
 #include <fmt/ranges.h>
 
 #include "cloud-broker/partition/partition_log.h"
+#include "common/text/connect_marks.h"
 #include "common/wire/header.h"
-#include "common/wire/lake_wait.h"
 #include "common/wire/list_groups.h"
 #include "common/wire/offset_fetch.h"
+#include "common/wire/sink_wait.h"
 
 namespace edgelog::broker {
 namespace {
@@ -14,6 +15,10 @@ namespace {
 constexpr Duration lake_round_period = seconds(5), first_lake_round_period = milliseconds(200);
 constexpr wire::Version lake_round_version = 3;  // of both requests
 constexpr std::size_t waiting_lakes_shown_max = 10, waiting_topics_shown_max = 5;
+
+static_assert(wire::database_sink_metadata == text::database_sink_metadata);
+
+bool may_be_awaited(std::string_view group) { return wire::is_group_of_lake(group) || wire::is_group_of_sink(group); }
 
 }  // namespace
 
@@ -27,10 +32,16 @@ void LakeWaits::keep_lower(Positions& positions, const Positions::key_type& part
     positions[partition] = std::move(position);
 }
 
+void LakeWaits::note_position(const Positions::key_type& partition, Position position) {
+  if (wire::is_group_of_lake(position.group) && position.offset >= Offset{0}) lake_topics_.insert(partition.first);
+  keep_lower(round_, partition, std::move(position));
+}
+
 void LakeWaits::end_of_turn(Instant now) {
   if (!world_.settings.has_third_of_disk_free || now < next_round_at_ || unanswered_ > 0) return;
   const auto others = other_coordinators();
   round_.clear();
+  lake_topics_.clear();
   is_round_whole_ = others.has_value();
   unanswered_ = 1;  // An answer may come within the call that asks.
   if (others) {
@@ -61,9 +72,9 @@ std::optional<std::set<NodeId>> LakeWaits::other_coordinators() const {
 void LakeWaits::read_own_groups() {
   for (const group::Coordinator* const coordinator : world_.groups.coordinators())
     for (const group::Listed& one : coordinator->list()) {
-      if (!wire::is_group_of_lake(one.group)) continue;
+      if (!may_be_awaited(one.group)) continue;
       for (const auto& [partition, committed] : *coordinator->committed(one.group))
-        keep_lower(round_, partition, {committed.offset, one.group});
+        note_position(partition, {committed.offset, one.group});
     }
 }
 
@@ -89,7 +100,7 @@ void LakeWaits::ask(NodeId node, const Request& request, Take take) {
 void LakeWaits::ask_for_groups(NodeId node) {
   ask<wire::ListGroupsResponse>(node, wire::ListGroupsRequest{}, [this, node](const wire::ListGroupsResponse& listed) {
     for (const auto& one : listed.groups)
-      if (wire::is_group_of_lake(one.group_id)) ask_for_offsets(node, one.group_id);
+      if (may_be_awaited(one.group_id)) ask_for_offsets(node, one.group_id);
   });
 }
 
@@ -99,13 +110,14 @@ void LakeWaits::ask_for_offsets(NodeId node, const std::string& group) {
   ask<wire::OffsetFetchResponse>(node, request, [this, group](const wire::OffsetFetchResponse& fetched) {
     for (const auto& topic : fetched.topics)
       for (const auto& one : topic.partitions)
-        keep_lower(round_, {topic.name, one.partition_index}, {one.committed_offset, group});
+        note_position({topic.name, one.partition_index}, {one.committed_offset, group});
   });
 }
 
 // A group that moves to another coordinator during a round may be in no answer. So in a cluster, two rounds count.
 void LakeWaits::finish_round() {
   if (--unanswered_ > 0) return;
+  std::erase_if(round_, [this](const auto& entry) { return !lake_topics_.contains(entry.first.first); });
   if (is_round_whole_ && cluster_ == nullptr) known_ = round_;
   if (is_round_whole_ && cluster_ != nullptr) {
     if (auto earlier = std::exchange(last_round_, round_)) known_ = std::move(earlier);

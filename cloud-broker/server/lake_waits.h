@@ -1,7 +1,7 @@
 #pragma once
-// Makes retention by age wait up to a week for events that a lake has yet to store, while a third of the disk is free.
-// It reads the offsets of the lakes' groups from all coordinators. Until it has done so once, all retention by age
-// waits. Shard thread only.
+// Makes retention by age wait up to a week for events that a lake, or a sink of a topic that a lake keeps, has yet to
+// store, while a third of the disk is free. It reads the offsets of their groups from all coordinators. Until it has
+// done so once, all retention by age waits. Shard thread only.
 #include <map>
 #include <optional>
 #include <set>
@@ -17,7 +17,7 @@ class LakeWaits {
   LakeWaits(World& world, Replication* cluster);
 
   void end_of_turn(Instant now);
-  // One line for each lake for which expired events stay, each ending in a newline.
+  // One line for each lake or sink for which expired events stay, each ending in a newline.
   std::string problem_text(WallMillis wall) const;
 
  private:
@@ -25,10 +25,11 @@ class LakeWaits {
     Offset offset;
     std::string group;
   };
-  // Of the lake that is furthest behind, by topic and partition.
+  // Of the lake or sink that is furthest behind, by topic and partition.
   using Positions = std::map<std::pair<std::string, PartitionIndex>, Position>;
 
   static void keep_lower(Positions& positions, const Positions::key_type& partition, Position position);
+  void note_position(const Positions::key_type& partition, Position position);
   std::optional<std::set<NodeId>> other_coordinators() const;
   void read_own_groups();
   template <class Response, class Request, class Take>
@@ -43,6 +44,7 @@ class LakeWaits {
   Replication* const cluster_;
   std::optional<Positions> known_, last_round_;
   Positions round_;
+  std::set<std::string> lake_topics_;  // of that round
   int unanswered_ = 0;
   bool is_round_whole_ = false;
   Instant next_round_at_{};

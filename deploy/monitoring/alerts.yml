@@ -110,9 +110,9 @@ groups:
         for: 10m
         labels: {severity: critical}
         annotations:
-          summary: "Expired events wait for a lake that has not stored them"
-          cause: "The lake is down or paused. They stay for a week at most, while a third of the disk is free."
-          remedy: "`edgelog status` names the lake. Start it, or remove the cause of its pause."
+          summary: "Expired events wait for a lake or a sink that has not stored them"
+          cause: "It is down or paused. They stay for a week at most, while a third of the disk is free."
+          remedy: "`edgelog status` names it. Start it, or remove the cause of its pause."
 
       - alert: EdgelogEventsOverdue
         expr: edgelog_topic_overdue_events > 0

@@ -1,4 +1,4 @@
-"""Retention by age waits for the offsets of a lake's group, on one broker and in a cluster."""
+"""Retention by age waits for the offsets of a lake's group and of its topics' sinks, on one broker and in a cluster."""
 
 import os
 import shutil
@@ -10,12 +10,12 @@ from confluent_kafka import Consumer, TopicPartition
 
 from tests.support import harness
 
-PORT, GROUP, PARTITIONS = 23_640, 'connect-years.lake', 3
+PORT, GROUP, SINK, PARTITIONS = 23_640, 'connect-years.lake', 'connect-table', 3
 
 
 class LakeWait(harness.TestCase):
     def begin(self, count):
-        """Each partition has ten events, of which the lake has stored four, and a plain consumer one."""
+        """Each partition has ten events, of which the lake has stored four, a sink eight, and other readers one."""
         self.brokers = Brokers(self.bin, self.folder, self.folder, PORT, nodes=count)
         self.addCleanup(self.brokers.stop)
         for process in self.brokers.processes if count == 1 else ():
@@ -25,7 +25,9 @@ class LakeWait(harness.TestCase):
         for partition in range(PARTITIONS):
             self.edgelog('produce', 'doors', '--partition', partition, stdin='{}\n' * 10)
         self.commit(GROUP, 4)
+        self.commit(SINK, 8)
         self.commit('billing', 1)
+        self.commit('connect-rooms.source', 1)
 
     def edgelog(self, *words, stdin=''):
         return self.call('edgelog', *words, '--brokers', self.brokers.bootstrap, stdin=stdin).stdout
@@ -54,7 +56,10 @@ class LakeWait(harness.TestCase):
         self.restart()
         self.commit(GROUP, 7)
         self.await_events(3)
-        self.edgelog('group', 'delete', GROUP, '--yes')
+        self.commit(GROUP, 10)
+        harness.until(lambda: f'Retention waits for {SINK}' in self.edgelog('status'), 'the alert for the sink')
+        self.await_events(2)
+        self.edgelog('group', 'delete', GROUP, '--yes')  # Without a lake, it waits for no sink.
         self.await_events(0)
         self.assertNotIn('waits for', self.edgelog('status'))
 

@@ -19,8 +19,8 @@
 #include "common/base/log.h"
 #include "common/text/percent.h"
 #include "common/text/strings.h"
-#include "common/wire/lake_wait.h"
 #include "common/wire/operator_configs.h"
+#include "common/wire/sink_wait.h"
 #include "common/wire/upkeep_states.h"
 
 namespace edgelog::broker {
@@ -56,9 +56,11 @@ std::int64_t unerased_offsets(const Partition& partition) {
 }
 
 // A group whose last member left after its last commit has longer. A client may have chosen the time of a commit.
-std::int64_t least_time_to_expiry_ms(const group::Offsets& offsets, const group::Settings& settings, WallMillis wall) {
+std::int64_t least_time_to_expiry_ms(std::string_view group, const group::Offsets& offsets,
+                                     const group::Settings& settings, WallMillis wall) {
   std::int64_t least_ms = INT64_MAX;
   for (const auto& [place, offset] : offsets) {
+    if (wire::outlasts_any_stop(group, offset.metadata)) continue;
     const WallMillis since = std::max(WallMillis{0}, std::min(offset.committed_at, wall));
     const std::int64_t now_ms = without_jumps(settings.clock_jumps, since, wall).value();
     const std::int64_t due_ms =
@@ -74,8 +76,9 @@ std::string expiring_groups_text(const World& world, WallMillis wall) {
   std::string list;
   for (const group::Coordinator* coordinator : world.groups.coordinators())
     for (const group::Listed& one : coordinator->list()) {
-      if (one.state != "Empty" || wire::is_group_of_lake(one.group)) continue;
-      const std::int64_t left_ms = least_time_to_expiry_ms(*coordinator->committed(one.group), settings, wall);
+      if (one.state != "Empty") continue;
+      const std::int64_t left_ms =
+          least_time_to_expiry_ms(one.group, *coordinator->committed(one.group), settings, wall);
       if (left_ms < to_millis(settings.offsets_retention) / 3)
         append_figure(list, text::percent_encoded(one.group, is_letter), left_ms);
     }
