@@ -19,12 +19,18 @@ ObeyedRequest total_of(const std::vector<SinkReport>& reports, const std::vector
       total.undated = std::max(total.undated, obeyed.undated);
       total.shared = std::max(total.shared, obeyed.shared);
       total.lacks = std::max(total.lacks, obeyed.lacks);
+      total.vanished = std::max(total.vanished, obeyed.vanished);
     }
   return total;
 }
 
 void add_own_table_lines(const SinkReport& report, const ObeyedRequest& total, bool is_undo, SinkOutcomes& outcomes) {
-  const std::string table = fmt::format("table {} of the sink {}", report.table, report.sink);
+  std::vector<std::string> names = report.former_tables;
+  if (report.target == SinkReport::Target::own_table) names.insert(names.begin(), report.table);
+  if (names.empty()) return;
+  const bool are_several = names.size() > 1;
+  const std::string table =
+      fmt::format("table{} {} of the sink {}", are_several ? "s" : "", joined(names), report.sink);
   const auto add = [&](std::string copy, std::string step) {
     outcomes.remainders.push_back({std::move(copy), Remainder::End::by_step, std::move(step)});
   };
@@ -37,13 +43,17 @@ void add_own_table_lines(const SinkReport& report, const ObeyedRequest& total, b
   if (total.shared > 0)
     add(fmt::format("{} in {} that may come from {}", plural(total.shared, "row"), table, joined(report.other_topics)),
         "repeat the command for all topics of that table");
-  if (total.rows == 0 && !total.lacks.empty())
+  if (!total.vanished.empty())
+    add(fmt::format("Any such rows in {} from before the column {} vanished", table, total.vanished),
+        "if you have renamed that column, delete them there");
+  else if (total.rows == 0 && !total.lacks.empty())
     add(fmt::format("Any such rows in {} without the column {}", table, total.lacks),
         is_undo ? "if a version before 0.10 or a sink without add_columns has copied the import, delete them by site "
                   "and event_time"
                 : "if you have renamed that column, delete them there");
   if (!is_undo && !report.files_step.empty())
-    add(fmt::format("Bytes of deleted rows in the database's files for {}", table), report.files_step);
+    add(fmt::format("Bytes of deleted rows in the database's files for {}", table),
+        (are_several ? "for each table, " : "") + report.files_step);
 }
 
 std::string step_for(const SinkReport& report, const lake::Request& request) {
@@ -71,9 +81,10 @@ void add_sink_lines(const std::vector<SinkReport>& reports, const std::vector<la
   const SinkReport& report = reports.front();
   const bool is_undo = requests.front().version == lake::undo_version;
   const std::size_t lines = outcomes.done.size() + outcomes.remainders.size();
-  if (report.target == SinkReport::Target::own_table)
-    add_own_table_lines(report, total_of(reports, requests), is_undo, outcomes);
-  else if (report.target != SinkReport::Target::webhook || !is_undo || undoes_replay)
+  add_own_table_lines(report, total_of(reports, requests), is_undo, outcomes);
+  for (const auto& [what, step] : report.copies) outcomes.remainders.push_back({what, Remainder::End::by_step, step});
+  const bool has_skipped_import = report.target == SinkReport::Target::webhook && is_undo && !undoes_replay;
+  if (report.target != SinkReport::Target::own_table && !has_skipped_import)
     outcomes.remainders.push_back({fmt::format("What the sink {} has copied of {}", report.sink, report.topic),
                                    Remainder::End::by_step, step_for(report, requests.front())});
   if (lines == outcomes.done.size() + outcomes.remainders.size())

@@ -17,8 +17,9 @@ namespace {
 
 using text::is_digit;
 
-// The grammar of JSON's numbers, which strings must follow too before they go to a numeric column.
-bool is_number(std::string_view text) { return text::is_json_number(text, /*leading_zeros=*/true); }
+// Strings must follow JSON's grammar too before they go to a numeric column. It forbids leading zeros, which mark an
+// identifier: the card "0001001" is not the card 1001.
+bool is_number(std::string_view text) { return text::is_json_number(text); }
 
 // The digits between leading and trailing zeros, without the point: what a double has to keep.
 struct Digits {
@@ -250,6 +251,14 @@ bool is_rounded(const Column& column, const Value& value) {
   if (!is_number(value.text)) return false;
   const Decimal number = decimal_of(value.text);
   return !number.digits.empty() && number.places() > *column.scale;
+}
+
+bool hides_kind(const Column& column, const Value& value) {
+  if (column.type == Type::boolean) return value.text == "1" || value.text == "0";
+  const bool holds_numbers = column.type >= Type::int16 && column.type <= Type::numeric;
+  const bool is_converted = value.kind == Json::string ? holds_numbers || column.type == Type::number
+                                                       : value.kind == Json::number && column.type == Type::text;
+  return is_converted && value.text.find_first_of(".eE") != std::string_view::npos && is_number(value.text);
 }
 
 bool is_special_value(Type type, std::string_view text) {

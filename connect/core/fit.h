@@ -16,6 +16,10 @@ std::optional<std::string_view> fit(const Column& column, const Value& value);
 // Whether the column keeps fewer digits than a value that fits it has, as numeric(4, 1) does with 21.45.
 bool is_rounded(const Column& column, const Value& value);
 
+// Whether the cell of a value that fits could pass for another value. The flats "2.1" and "2.10" are one in a column of
+// numbers, the number 2.10 looks like the second in a column of texts, and 1 becomes true.
+bool hides_kind(const Column& column, const Value& value);
+
 // Values of PostgreSQL that JSON can only write as strings.
 bool is_special_value(Type type, std::string_view text);
 

@@ -23,8 +23,9 @@ constexpr std::size_t nowhere = static_cast<std::size_t>(-1);
 
 bool is_one_of(Type type, std::initializer_list<Type> types) { return std::ranges::count(types, type) > 0; }
 
-// A sink may have added such a column for a field, and must not refuse the records that lack that field.
-bool is_type_of_a_field(Type type) { return is_one_of(type, {Type::text, Type::float64, Type::boolean, Type::json}); }
+// A sink may have added such a column for a field, and must not refuse the records that lack that field. The text
+// columns that it adds for fields take every name.
+bool is_type_of_a_field(Type type) { return is_one_of(type, {Type::float64, Type::boolean, Type::json}); }
 
 // A column of numbers would make one device of 7, 007 and 7.0.
 bool changes_name(Type type, std::string_view name) {
@@ -241,7 +242,8 @@ class Layout {
     // Two fields whose names differ in case only share a column; the second one is kept beside it.
     if ((rules_.ignores_case || aliased_.contains(place)) && cells[slots_[place]].data != nullptr) return null;
     if (null) cells[slots_[place]] = {};
-    const Fits fits = null ? Fits::yes : put(place, field.value, row, cells);
+    Fits fits = null ? Fits::yes : put(place, field.value, row, cells);
+    if (fits == Fits::yes && rules_.keeps_kinds && hides_kind(table_[place], field.value)) fits = Fits::rounded;
     return fits == Fits::yes || (fits == Fits::rounded && misfits_ == nowhere);
   }
 
@@ -278,19 +280,19 @@ class Layout {
     };
     for (const auto& [place, name] : {std::pair{site_, row.site}, std::pair{device_, row.device}})
       if (name && is_free(place) && !put_text(place, *name, row, cells)) set_aside(table_[place], *name);
-    if (!row.event_ms || !is_free(event_time_) || put_event_time(row, *row.event_ms, cells)) return refusing;
-    set_aside(table_[event_time_], write_time(*row.event_ms, true));
-    // A text that is too short for one time is too short for all.
-    return table_[event_time_].type == Type::text ? &table_[event_time_] : refusing;
+    if (row.event_ms && is_free(event_time_) && !put_event_time(row, *row.event_ms, cells))
+      set_aside(table_[event_time_], write_time(*row.event_ms, true));
+    return refusing;
   }
 
   static Refused refused_by_type(std::size_t index, const Column& column) {
     const std::string name = folded(column.name, true);
+    const char* const as_text = column.characters_max > 0 ? "longer" : "text";
     return {index,
             fmt::format("the column \"{}\" is {} and cannot hold the record's {}: make it {}, or rename it if it means "
                         "something else",
                         column.name, column.declared, name,
-                        name == "event_time" ? "a timestamp, or a bigint for milliseconds" : "text"),
+                        name == "event_time" ? "a timestamp, or a bigint for milliseconds" : as_text),
             true, true};
   }
 

@@ -35,6 +35,7 @@ struct TableRules {
   bool add_columns = true;                       // for new fields; otherwise they are misfits
   bool add_device_time = false;                  // its columns, once a record has one
   bool names_imports = false;                    // in the column edgelog_import
+  bool keeps_kinds = false;                      // a value whose cell hides its kind is a misfit too, for erasures
   std::vector<std::string> reserved = {};        // names that the database does not take for a column
   std::vector<std::string> event_columns = {};   // those of event_columns.h that the sink fills in this table
   std::vector<std::string> shared_columns = {};  // those of them that a record's own field of that name fills instead

@@ -22,7 +22,7 @@ bool holds_numbers(Type type) {
 
 RowEvents::RowEvents(const Description& table, const TableRules& rules, const std::vector<lake::Request>& requests,
                      bool is_wrapped)
-    : is_wrapped_(is_wrapped) {
+    : is_wrapped_(is_wrapped), key_column_(rules.key), misfits_column_(rules.misfits) {
   has_results_ = std::ranges::count(table.columns, query_column, &Column::name) > 0 ||
                  std::ranges::any_of(requests, [](const lake::Request& one) { return one.results.has_value(); });
   for (const Column& column : table.columns) {
@@ -85,6 +85,18 @@ std::string RowEvents::lacked_by(const lake::Request& request) const {
       return (lake::is_followed(condition) ? "that carries " : "") + lake::asked_field(condition);
   }
   return "";
+}
+
+std::string RowEvents::first_needed(const lake::Request& request, const std::set<std::string>& names) const {
+  const auto found = std::ranges::find_if(names, [&](const std::string& name) {
+    if (is_undo(request)) return name == import_column;
+    const auto needs_it = [&](const lake::Condition& condition) {
+      return lake::is_met_in_key(condition) ? name == key_column_
+                                            : name == misfits_column_ || is_named_by(condition, {name});
+    };
+    return request.anywhere || std::ranges::any_of(request.conditions, needs_it);
+  });
+  return found == names.end() ? "" : *found;
 }
 
 // SQLite and MySQL keep objects and lists as text.

@@ -1,5 +1,7 @@
 #pragma once
 // Reads a table's rows as the events that they were, so that the lake's matcher can judge them. One thread.
+#include <set>
+
 #include "connect/port/table_store.h"
 #include "lake/requests/request.h"
 #include "lake/rows/row_maker.h"
@@ -16,6 +18,8 @@ class RowEvents {
   const std::vector<Column>& columns() const { return columns_; }
   // A field of the request that has no column, or nothing.
   std::string lacked_by(const lake::Request& request) const;
+  // The first of these columns in which the request could have found its value, or nothing.
+  std::string first_needed(const lake::Request& request, const std::set<std::string>& names) const;
   // `cells` are those of columns().
   void add(StoredRows::Cells cells, lake::Schema& schema, lake::Rows& rows);
 
@@ -32,6 +36,7 @@ class RowEvents {
   Parts parts_of(StoredRows::Cells cells);
 
   const bool is_wrapped_;
+  const std::string key_column_, misfits_column_;
   bool has_results_ = false;
   std::vector<Column> columns_;
   std::vector<Role> roles_;

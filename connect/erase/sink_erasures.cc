@@ -30,6 +30,21 @@ Place note_place(const ops::SinkReport& report, const std::string& id) {
           static_cast<std::int32_t>(report.partition)};
 }
 
+void add_table(const SearchedTable& table, StoredRows& rows, ops::SinkReport& report) {
+  if (table.name != report.table) report.former_tables.push_back(table.name);
+  if (report.files_step.empty()) report.files_step = rows.files_step(table.name);
+  for (const std::string& topic : table.other_topics)
+    if (!std::ranges::contains(report.other_topics, topic)) report.other_topics.push_back(topic);
+}
+
+void add_outcome(const ops::ObeyedRequest& in_table, ops::ObeyedRequest& total) {
+  total.rows += in_table.rows;
+  total.undated += in_table.undated;
+  total.shared += in_table.shared;
+  total.lacks = std::max(total.lacks, in_table.lacks);
+  total.vanished = std::max(total.vanished, in_table.vanished);
+}
+
 }  // namespace
 
 void SinkErasures::restart() {
@@ -72,7 +87,7 @@ Status SinkErasures::obey_all(const RestoreRows& restore) {
 
 // Only the first line of an error is reported, since a database's details can quote a row.
 Status SinkErasures::obey_task(Task& task) {
-  const Status erased = sink_.store == nullptr ? Ok{} : obey_in_table(task);
+  const Status erased = sink_.store == nullptr ? Ok{} : obey_in_tables(task);
   const std::string problem = erased || stop_ ? "" : erased.error().what.substr(0, erased.error().what.find('\n'));
   for (ops::SinkReport& report : task.reports) {
     report.is_busy = false;
@@ -84,53 +99,28 @@ Status SinkErasures::obey_task(Task& task) {
   return erased ? published : erased;
 }
 
-Status SinkErasures::obey_in_table(Task& task) {
-  const std::string table = sink_.table.empty() ? task.reports.front().topic : sink_.table;
-  for (ops::SinkReport& report : task.reports) report.table = table;
-  const auto exists = sink_.store->stored_rows()->has_table(table);
-  if (!exists || !*exists) return exists ? Status(Ok{}) : exists.error();
-  const auto description = TAKE(sink_.store->describe(table, {}));
-  if (!description.own) {
-    for (ops::SinkReport& report : task.reports) report.target = ops::SinkReport::Target::owners_table;
-    return Ok{};
-  }
-  auto notes = sink_.store->offsets();
-  const auto others = other_topics_of(task.reports.front());
-  TRY(notes);
-  TRY(others);
-  task.notes = std::move(*notes);
+// The failure of an erasure does not hold up an undo, nor the reverse.
+Status SinkErasures::obey_in_tables(Task& task) {
+  const std::string& topic = task.reports.front().topic;
+  const TableQuestion question{sink_.name, topic, sink_.table.empty() ? topic : sink_.table,
+                               sink_.table.empty() ? std::vector{topic} : sink_.topics};
+  for (ops::SinkReport& report : task.reports) report.table = question.present_table;
+  SinkTables found = TAKE(find_tables(*sink_.store, question));
   for (ops::SinkReport& report : task.reports) {
-    report.files_step = sink_.store->stored_rows()->files_step(table);
-    report.other_topics = *others;
+    if (found.is_present_owners) report.target = ops::SinkReport::Target::owners_table;
+    for (const SearchedTable& table : found.searched) add_table(table, *sink_.store->stored_rows(), report);
+    for (const auto& [what, step] : found.copies) report.copies.push_back({what, step});
   }
-  return erase_and_undo(task, description);
-}
-
-// The failure of one does not hold up the other.
-Status SinkErasures::erase_and_undo(Task& task, const Description& description) {
-  // A table of latest rows has never taken imported history, except replayed events, which it marks.
-  const bool may_have_imports =
-      !sink_.is_latest || std::ranges::count(description.columns, import_column, &Column::name) > 0;
-  const Status erased = erase(task, description, false);
-  const Status undone = may_have_imports ? erase(task, description, true) : Ok{};
+  task.tables = std::move(found.searched);
+  if (task.tables.empty()) return Ok{};
+  task.notes = TAKE(sink_.store->offsets());
+  const Status erased = erase(task, false);
+  const Status undone = erase(task, true);
   return erased ? undone : erased;
 }
 
-// Another sink may write the same table, and this one may have had further topics.
-Result<std::vector<std::string>> SinkErasures::other_topics_of(const ops::SinkReport& report) {
-  std::set<std::string> topics;
-  if (!sink_.table.empty()) topics.insert(sink_.topics.begin(), sink_.topics.end());
-  const std::string word = table_word(report.table, sink_.store->rules());
-  const StoredRows::Visit visit = [&](std::string_view, StoredRows::Cells cells) -> Status {
-    if (cells[1].value_or("").find(word) != std::string_view::npos) topics.emplace(cells[0].value_or(""));
-    return Ok{};
-  };
-  TRY(sink_.store->stored_rows()->scan("edgelog_offsets", {{"topic"}, {"last_record"}}, visit));
-  topics.erase(report.topic);
-  return std::vector(topics.begin(), topics.end());
-}
-
-Status SinkErasures::erase(Task& task, const Description& description, bool undoes) {
+// What the notes say of the others goes to `task.obeyed`.
+std::vector<lake::Request> SinkErasures::take_due(Task& task, bool undoes) const {
   std::vector<lake::Request> due = of_version(task.requests, undoes ? lake::undo_version : lake::everywhere_version);
   std::erase_if(due, [&](const lake::Request& request) {
     return std::ranges::all_of(task.reports, [&](const ops::SinkReport& report) {
@@ -140,16 +130,37 @@ Status SinkErasures::erase(Task& task, const Description& description, bool undo
       return true;
     });
   });
-  if (due.empty()) return Ok{};
-  TableErasure erasure{task.reports.front().table, description, due, {}, sink_.is_wrapped};
-  for (const std::string& topic : undoes ? std::vector<std::string>() : task.reports.front().other_topics)
+  return due;
+}
+
+TableErasure SinkErasures::erasure_in(const SearchedTable& table, const std::vector<lake::Request>& due,
+                                      bool undoes) const {
+  TableErasure erasure{table, due, {}, sink_.is_wrapped};
+  if (undoes) return erasure;
+  for (const std::string& topic : table.other_topics)
     erasure.of_other_topics.push_back(of_version(requests_.of_topic(topic), lake::everywhere_version));
-  TableEraser eraser(*sink_.store, erasure, [this] { return !stop_; });
-  for (ops::SinkReport& report : task.reports) report.is_busy = eraser.has_work();
-  if (eraser.has_work()) static_cast<void>(publish(task));  // The rows must go even if nobody can be told.
-  const auto obeyed = TAKE(eraser.run());
-  if (undoes && sink_.is_latest) TRY(task.restore(task.reports.front().topic));
-  return note(task, obeyed, eraser.has_work());
+  return erasure;
+}
+
+Status SinkErasures::erase(Task& task, bool undoes) {
+  const std::vector<lake::Request> due = take_due(task, undoes);
+  if (due.empty()) return Ok{};
+  std::vector<ops::ObeyedRequest> obeyed;
+  for (const lake::Request& request : due) obeyed.push_back({request.id});
+  bool has_searched = false;
+  for (const SearchedTable& table : task.tables) {
+    const bool restores = undoes && sink_.is_latest && table.name == task.reports.front().table;
+    // A table of latest rows has never taken imported history, except replayed events, which it marks.
+    if (restores && !std::ranges::contains(table.description.columns, import_column, &Column::name)) continue;
+    TableEraser eraser(*sink_.store, erasure_in(table, due, undoes), [this] { return !stop_; });
+    has_searched = has_searched || eraser.has_work();
+    for (ops::SinkReport& report : task.reports) report.is_busy = has_searched;
+    if (eraser.has_work()) static_cast<void>(publish(task));  // The rows must go even if nobody can be told.
+    const auto in_table = TAKE(eraser.run());
+    for (std::size_t i = 0; i < due.size(); ++i) add_outcome(in_table[i], obeyed[i]);
+    if (restores) TRY(task.restore(task.reports.front().topic));
+  }
+  return note(task, obeyed, has_searched);
 }
 
 // One partition has the count of rows, so that their sum is right.
@@ -157,8 +168,8 @@ Status SinkErasures::note(Task& task, const std::vector<ops::ObeyedRequest>& obe
   std::vector<Advance> notes;
   for (ops::ObeyedRequest request : obeyed) {
     if (request.rows > 0)
-      LOG(info, "{}: erased {} rows of table {} for the request {}", sink_.name, request.rows,
-          task.reports.front().table, request.id);
+      LOG(info, "{}: erased {} rows of {} for the request {}", sink_.name, request.rows, task.reports.front().topic,
+          request.id);
     for (const ops::SinkReport& report : task.reports) {
       const Place place = note_place(report, request.id);
       task.obeyed[place] = request;

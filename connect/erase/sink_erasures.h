@@ -32,16 +32,17 @@ class SinkErasures final : public Erasures {
     std::vector<ops::SinkReport> reports;
     std::vector<lake::Request> requests;
     RestoreRows restore = {};
+    std::vector<SearchedTable> tables = {};
     std::map<Place, Stored> notes = {};
     std::map<Place, ops::ObeyedRequest> obeyed = {};  // by the places of their notes
   };
   Status obey_all(const RestoreRows& restore);
   Status obey_task(Task& task);
-  Status obey_in_table(Task& task);
-  Status erase_and_undo(Task& task, const Description& description);
-  Status erase(Task& task, const Description& description, bool undoes);
+  Status obey_in_tables(Task& task);
+  std::vector<lake::Request> take_due(Task& task, bool undoes) const;
+  Status erase(Task& task, bool undoes);
+  TableErasure erasure_in(const SearchedTable& table, const std::vector<lake::Request>& due, bool undoes) const;
   Status note(Task& task, const std::vector<ops::ObeyedRequest>& obeyed, bool is_stored);
-  Result<std::vector<std::string>> other_topics_of(const ops::SinkReport& report);
   Status publish(const Task& task);
 
   const ErasingSink sink_;

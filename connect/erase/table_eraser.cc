@@ -30,10 +30,11 @@ std::vector<lake::Request> all_requests_of(const TableErasure& erasure) {
 
 TableEraser::TableEraser(TableStore& store, const TableErasure& erasure, std::function<bool()> going_on)
     : rows_(*store.stored_rows()),
-      table_(erasure.table),
+      table_(erasure.table.name),
+      vanished_columns_(erasure.table.vanished_columns),
       requests_(erasure.requests),
       going_on_(std::move(going_on)),
-      events_(erasure.description, store.rules(), all_requests_of(erasure), erasure.is_wrapped),
+      events_(erasure.table.description, erasure.table.rules, all_requests_of(erasure), erasure.is_wrapped),
       by_value_(erasures_of(requests_, true)),
       by_time_(erasures_of(requests_, false)) {
   for (const auto& requests : erasure.of_other_topics) of_other_topics_.emplace_back(erasures_of(requests, false));
@@ -95,7 +96,8 @@ Result<std::vector<ops::ObeyedRequest>> TableEraser::run() {
   for (const lake::Request& request : requests_) {
     const auto found = by_time_.found().find(request.id);
     const std::int64_t rows = found == by_time_.found().end() ? 0 : std::min(found->second.rows, deleted_);
-    obeyed.push_back({request.id, rows, left.undated, left.shared, events_.lacked_by(request)});
+    obeyed.push_back({request.id, rows, left.undated, left.shared, events_.lacked_by(request),
+                      events_.first_needed(request, vanished_columns_)});
   }
   return obeyed;
 }

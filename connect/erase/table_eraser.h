@@ -2,14 +2,14 @@
 // Deletes the rows that requests name from one table. It searches again until it finds none, so a kill at any moment
 // only makes the next attempt shorter. One thread.
 #include "connect/erase/row_events.h"
+#include "connect/erase/sink_tables.h"
 #include "lake/rows/eraser.h"
 #include "ops/kafka/sink_reports.h"
 
 namespace edgelog::connect {
 
 struct TableErasure {
-  const std::string& table;
-  const Description& description;
+  const SearchedTable& table;
   const std::vector<lake::Request>& requests;  // all of them undo an import, or none does
   // The requests of each other topic that the table has rows of. A row does not say where it came from, so it goes
   // only if each topic's requests name it.
@@ -45,6 +45,7 @@ class TableEraser {
 
   StoredRows& rows_;
   const std::string& table_;
+  const std::set<std::string>& vanished_columns_;
   const std::vector<lake::Request>& requests_;
   const std::function<bool()> going_on_;
   RowEvents events_;

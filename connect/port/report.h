@@ -5,6 +5,7 @@
 #include <string>
 
 #include "common/base/metrics.h"
+#include "common/base/result.h"
 
 namespace edgelog::connect {
 
@@ -20,6 +21,10 @@ struct Report {
 
   // "running", "waiting", "standby" or "stopped", and the reason. Called on the connector's thread.
   std::function<void(const std::string& state, const std::string& reason)> state = [](const auto&, const auto&) {};
+  // Puts it on record that a sink has missed `count` records from the offset `first` on. It may be called again for
+  // the same ones. If it fails, the sink must not move past them.
+  std::function<Status(const std::string& topic, std::int32_t partition, std::int64_t first, std::int64_t count)>
+      record_loss = [](auto&&...) { return Status(Ok{}); };
 };
 
 }  // namespace edgelog::connect

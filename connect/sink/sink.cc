@@ -147,6 +147,7 @@ Status Sink::begin_place(const Place& place, const std::map<Place, Stored>& know
   else if (log.fork >= 0)
     doubted_.insert(place);
   if (start.missing > 0) {
+    TRY(report_.record_loss(place.topic, place.partition, start.next - start.missing, start.missing));
     TRY(move_to(place, start.next));  // at once, so that they are counted once
     report_.missing.add(static_cast<std::uint64_t>(start.missing));
     LOG(warning, "{}: {}-{}: offsets {} to {} are gone: the topic's retention removed them before they were read",

@@ -11,6 +11,7 @@
 #include "common/text/numbers.h"
 #include "connect/core/event_columns.h"
 #include "connect/core/violation.h"
+#include "connect/port/table_notes.h"
 #include "connect/sink/older_readings.h"
 
 namespace edgelog::connect {
@@ -276,10 +277,11 @@ Status TableWriter::describe(Table& table) {
   const auto is_from_table = [&](const Record* record) {
     return record->owner && !reader_.header(*record, source_header).empty();
   };
-  auto description = TAKE(store_.describe(
-      table.name,
-      {.for_events = settings_.device_time && !settings_.unwrap && std::ranges::none_of(table.records, is_from_table),
-       .for_results = !settings_.latest && !settings_.keeps_history && has_results(table.records)}));
+  const NewTable shape{
+      .for_events = settings_.device_time && !settings_.unwrap && std::ranges::none_of(table.records, is_from_table),
+      .for_results = !settings_.latest && !settings_.keeps_history && has_results(table.records)};
+  const std::vector<std::string> topics = settings_.table.empty() ? std::vector{table.name} : settings_.topics;
+  auto description = TAKE(describe_and_note(store_, table.name, shape, topics));
   if (description.version != table.description.version) {
     table.credit = 0;
     table.fixed_columns = false;
@@ -313,6 +315,7 @@ TableRules TableWriter::rules_for(const Table& table) const {
   TableRules rules = store_.rules();
   const auto& own = table.description.own;
   if (settings_.device_time && own) rules.add_device_time = true;
+  rules.keeps_kinds = own.has_value();
   const std::vector<std::string> made = own.value_or(OwnTable{}).event_columns;
   // Records in Kafka Connect's envelope are no events.
   if (!settings_.unwrap || !made.empty()) find_event_columns(table.description.columns, made, rules);

@@ -130,7 +130,10 @@ Status WebhookSink::begin() {
       LOG(warning,
           "{}: {}-{} ends at offset {}, before the committed {}: was the topic deleted? Reading it from its start",
           name_, place.topic, place.partition, ends.end, next);
-    if (start.missing > 0) report_.missing.add(static_cast<std::uint64_t>(start.missing));
+    if (start.missing > 0) {
+      TRY(report_.record_loss(place.topic, place.partition, start.next - start.missing, start.missing));
+      report_.missing.add(static_cast<std::uint64_t>(start.missing));
+    }
     next_[place] = start.next;
   }
   std::erase_if(failing_, [&](const auto& entry) { return !next_.contains(entry.first); });

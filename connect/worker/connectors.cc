@@ -22,6 +22,8 @@
 #include "lake/writer/lake.h"
 #include "ops/adapters/worker_login.h"
 #include "ops/adapters/zones.h"
+#include "ops/kafka/workers.h"
+#include "ops/model/missed_events.h"
 
 namespace edgelog::connect {
 namespace {
@@ -73,7 +75,26 @@ std::unique_ptr<Replays> make_replays(const KafkaSettings& kafka, const SinkConf
   return login ? std::make_unique<SinkReplays>(config.name, *login) : std::make_unique<Replays>();
 }
 
+// A login that can never report the loss must not keep the sink from the events that are left.
+Status record_loss(const KafkaSettings& kafka, const ops::MissedEvents& missed) {
+  const auto login = ops::worker_login(kafka.brokers, kafka.properties);
+  const auto write = [&]() -> Status {
+    ops::Cluster cluster(*login);
+    TRY(cluster.refresh());
+    return ops::put_worker_record(cluster, key_of(missed), encode(missed));
+  };
+  const Status written = login ? write() : login.error();
+  if (written || (login && written.error().code != Code::denied)) return written;
+  LOG(error, "{}: cannot report in {} that it has missed {} events of {}: {}", missed.sink, ops::workers_topic,
+      missed.count, missed.topic, written.error().what);
+  return Ok{};
+}
+
 Status run_sink(const KafkaSettings& kafka, const SinkConfig& config, Report& report, const std::atomic<bool>& stop) {
+  report.record_loss = [kafka, sink = config.name](const std::string& topic, std::int32_t partition, std::int64_t first,
+                                                   std::int64_t count) {
+    return record_loss(kafka, {sink, topic, partition, first, count});
+  };
   TRY(reach_target(config, stop));
   auto writer = TAKE(KafkaWriter::open(kafka));
   DeadLetters dead_letters(*writer, config.name);

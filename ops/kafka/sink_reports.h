@@ -11,26 +11,34 @@ inline constexpr std::size_t reported_requests_max = 1000;
 
 struct ObeyedRequest {
   std::string id;
-  std::int64_t rows = 0;     // that the sink has deleted
-  std::int64_t undated = 0;  // They have the value and stay, since their time is later, or unknown.
-  std::int64_t shared = 0;   // They have the value and stay, since they may come from a topic without such a request.
-  std::string lacks = {};    // a field of the request for which the table has no column
+  std::int64_t rows = 0;      // that the sink has deleted
+  std::int64_t undated = 0;   // They have the value and stay, since their time is later, or unknown.
+  std::int64_t shared = 0;    // They have the value and stay, since they may come from a topic without such a request.
+  std::string lacks = {};     // a field of the request for which the table has no column
+  std::string vanished = {};  // a column that the request needs, and that was renamed or dropped once
 };
 
 // Each partition has its own, since several workers can share a topic.
 struct SinkReport {
   enum class Target : std::uint8_t { own_table, owners_table, webhook, time_series };
 
+  // Rows that the sink cannot reach, and the step that ends them.
+  struct Copy {
+    std::string what, step;
+  };
+
   std::string sink, topic;
   std::int64_t partition = 0;
   Target target = Target::own_table;
   std::string table = {};
-  std::string files_step = {};                 // ends what the database's files keep of deleted rows
-  std::vector<std::string> other_topics = {};  // whose rows the table has too
-  std::vector<ObeyedRequest> obeyed = {};      // the newest requests
-  std::int64_t earlier_ms = 0;                 // It has also obeyed those from before this time.
-  bool is_busy = false;                        // It is searching its table.
-  std::string problem = {};                    // why a request is not obeyed yet
+  std::string files_step = {};                  // ends what the database's files keep of deleted rows
+  std::vector<std::string> other_topics = {};   // whose rows the table has too
+  std::vector<ObeyedRequest> obeyed = {};       // the newest requests
+  std::int64_t earlier_ms = 0;                  // It has also obeyed those from before this time.
+  bool is_busy = false;                         // It is searching its table.
+  std::string problem = {};                     // why a request is not obeyed yet
+  std::vector<std::string> former_tables = {};  // that it has searched too
+  std::vector<Copy> copies = {};
 };
 
 std::string key_of(const SinkReport& report);

@@ -18,7 +18,9 @@ constexpr Duration service_bucket_wait = milliseconds(300);
 // Enough for an election, and short enough for `edgelog status` to name an outage soon.
 constexpr Duration leader_wait_max = seconds(5);
 
-bool is_loss_topic(const std::string& name) { return name == uplink::gaps_topic || is_dead_letter_topic(name); }
+bool is_loss_topic(const std::string& name) {
+  return name == uplink::gaps_topic || name == workers_topic || is_dead_letter_topic(name);
+}
 
 bool is_surveyed(const std::string& name, const SurveyParts& parts) {
   return name == uplink::fleet_topic || name == watch_topic || name == fleet::sites_topic || name == alerts_topic ||

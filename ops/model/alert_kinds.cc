@@ -81,10 +81,13 @@ constexpr FaultRow faults[] = {
      "It has sent no all-clear for an hour, so it cannot raise a new alarm. Check the room, and then reset it."},
     {"lost_events", today, critical, "Events lost in the last 24 h", "", "losses?show=lost",
      "`edgelog losses --site SITE` says when and why. Remove the cause, and run `edgelog alert ack SITE`."},
+    {"missed_events", today, critical, "Events were missed by {}", "sink", "losses?show=lost",
+     "The log deleted them before the sink had read them. If a lake has them, `edgelog query --csv` exports them. End "
+     "this alert with `edgelog alert ack SINK`."},
     {"group_overtaken", today, critical, "Retention deleted unread events of {}", "group", "groups?show=attention",
      "Start the consumers or raise the retention. `edgelog group delete` removes an unused group."},
-    {"lake_wait", today, critical, "Expired events wait for a lake", "", "groups?show=attention",
-     "They stay for a week at most, while a third of the disk is free. Start the lake, or remove the cause of its pause. "
+    {"lake_wait", today, critical, "Expired events wait for a lake or a sink", "", "groups?show=attention",
+     "They stay for a week at most, while a third of the disk is free. Start it, or remove the cause of its pause. "
      "If it is gone for good, run `edgelog group delete` for its group."},
     {"unreadable", today, warning, "Figures are incomplete", "", "", "Check the brokers."},
     {"offline", today, warning, "{} offline", "agent", "agents?show=offline",

@@ -1,5 +1,6 @@
 #include "ops/model/loss_alerts.h"
 
+#include "ops/model/announcements.h"
 #include "ops/model/format.h"
 #include "ops/model/unheard.h"
 
@@ -43,12 +44,14 @@ void examine_input_coverage(const Agent& agent, std::int64_t now_ms, std::vector
 
 bool is_alerting(const Loss& loss, std::int64_t now_ms) {
   if (loss.acknowledged) return false;
+  if (loss.topic == workers_topic) return true;  // The sink's table lacks them until somebody fills them in.
   return loss.is_gap() ? now_ms - loss.last_ms < mishap_recent_ms : letters_keep_coming(loss, now_ms);
 }
 
 Finding finding_of_loss(const Snapshot& snapshot, const Loss& loss) {
   const Agent* agent = loss.of_agent() ? find_named(snapshot.agents, loss.name) : nullptr;
-  return {loss.is_gap() ? "lost_events" : "dead_letters",
+  const char* const kind_of_gap = loss.topic == workers_topic ? "missed_events" : "lost_events";
+  return {loss.is_gap() ? kind_of_gap : "dead_letters",
           loss.name,
           (loss.subject.empty() ? "" : loss.subject + ": ") + loss.explanation(),
           loss.first_ms,

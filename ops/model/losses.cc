@@ -1,7 +1,9 @@
 #include "ops/model/losses.h"
 
 #include "common/uplink/names.h"
+#include "ops/model/announcements.h"
 #include "ops/model/format.h"
+#include "ops/model/missed_events.h"
 #include "ops/model/object.h"
 #include "ops/model/site_register.h"
 
@@ -82,13 +84,24 @@ void tally_hole(std::map<LossCause, LossTallies>& tallies, const SourceHoles::Ho
              hole.at_ms, sites);
 }
 
+// Each gap is a cause of its own, since a later record of it replaces the earlier one.
+void tally_missed(std::map<LossCause, LossTallies>& tallies, const EventView& record, std::int64_t noticed_ms) {
+  const auto missed = missed_events_in(record);
+  if (!missed) return;
+  const LossCause cause{workers_topic, "connector", missed->sink, missed->topic,
+                        fmt::format("deleted before the sink read them, from offset {} of partition {}",
+                                    missed->first_offset, missed->partition)};
+  tallies.erase(cause);
+  tally_loss(tallies, cause, missed->count, noticed_ms, nullptr);
+}
+
 }  // namespace
 
 bool is_dead_letter_topic(std::string_view topic) {
   return topic.starts_with("edgelog.") && topic.ends_with(".dead-letters");
 }
 
-bool LossCause::is_gap() const { return topic == uplink::gaps_topic; }
+bool LossCause::is_gap() const { return topic == uplink::gaps_topic || topic == workers_topic; }
 
 std::string LossCause::explanation() const {
   for (const auto& [code, text] : gap_reasons)
@@ -98,6 +111,7 @@ std::string LossCause::explanation() const {
 
 void Losses::add(const std::string& topic, const EventView& record, std::int64_t noticed_ms,
                  const SiteRegister* sites) {
+  if (topic == workers_topic) return tally_missed(tallies_, record, noticed_ms);
   const bool as_json = topic == uplink::gaps_topic || topic == uplink::dead_letter_topic;
   const Object told = Object::parse(reader_, as_json ? record.value() : "{}");
   const LossCause cause = as_json ? cause_in_value(topic, told) : cause_in_headers(topic, record);

@@ -9,7 +9,8 @@ from typing import Any
 
 from procs import write_text
 
-from tests.connect.databases import Database, T
+from tests.connect.databases import Database, Postgres, T
+from tests.connect.mysql_servers import MySql
 from tests.connect.sinks import sink
 from tests.connect.webhooks import hook
 from tests.connect.world import Connectors
@@ -115,6 +116,92 @@ def a_similar_value_keeps_its_row(world: Connectors, database: Database) -> None
     assert numbers(database, 'doors') == [1, 3, 5, 7, 9, 11], database.sql('SELECT * FROM doors')
 
 
+def a_column_of_another_kind_confuses_no_values(world: Connectors, database: Database) -> None:
+    """The first record makes `card` a column of numbers and `flat` one of texts."""
+    world.create('doors')
+    world.produce('doors', [entry(0, 1001, flat='a')])
+    world.worker(sink(database, 'doors', 'doors')).start()
+    world.expect(lambda: numbers(database, 'doors'), [0])
+    world.produce('doors', [entry(1, '0001001'), entry(2, '0003003'), entry(3, '2.1'), entry(4, 5, flat=2.1)])
+    world.expect(lambda: numbers(database, 'doors'), list(range(5)))
+    for where in ('card=1001', 'card=0003003', 'card=2.10', 'flat=2.10'):
+        erase(world, 'doors', '--where', where)
+    assert numbers(database, 'doors') == [1, 3]
+
+
+def former_tables_are_searched_and_what_has_vanished_is_named(world: Connectors, database: Database) -> None:
+    def send(table: str, *entries: dict[str, object]) -> None:
+        before = len(numbers(database, table))
+        world.produce('doors', list(entries))
+        world.wait(lambda: len(numbers(database, table)) == before + len(entries), f'{table} has the rows')
+
+    world.create('doors')
+    first = world.worker(sink(database, 'doors', 'doors', table='earlier', key_column='sender')).start()
+    send('earlier', entry(0, CARD), entry(1, 'x'), entry(2, 'y', 'ams/gate'))
+    first.process.stop()
+    world.worker(sink(database, 'doors', 'doors', table='later', rows='latest')).start()
+    send('later', entry(3, CARD), entry(4, 'x', 'ams/roof'))
+    said = erase(world, 'doors', '--where', f'card={CARD}')
+    assert 'Erased 2 rows from tables later, earlier of the sink doors.' in said and 'vanished' not in said, said
+    erase(world, 'doors', '--where', 'key=ams/gate')
+    assert [numbers(database, 'earlier'), numbers(database, 'later')] == [[1], [4]]
+
+    database.sql('ALTER TABLE later RENAME COLUMN card TO badge')
+    send('later', entry(5, 'x', 'ams/side'))
+    assert 'from before the column card vanished' in erase(world, 'doors', '--where', 'card=x')
+    assert [numbers(database, 'earlier'), numbers(database, 'later')] == [[], [4]]
+
+    database.sql('ALTER TABLE later RENAME TO archive')
+    send('later', entry(6, 'z'))
+    said = erase(world, 'doors', '--where', 'card=z')
+    assert 'wrote to a table later that has vanished' in said and 'archive, which a sink once wrote' in said, said
+    assert [numbers(database, 'archive'), numbers(database, 'later')] == [[4], []]
+
+
+def a_wide_table_loses_its_row(world: Connectors, database: Database) -> None:
+    """In MySQL, most of the fields are misfits."""
+    world.create('hub')
+    world.produce('hub', [entry(n, f'c{n}', **{f'f{n}_{i}': 0 for i in range(200)}) for n in range(3)])
+    world.worker(sink(database, 'hub', 'hub')).start()
+    world.expect(lambda: numbers(database, 'hub'), [0, 1, 2])
+    erase(world, 'hub', '--where', 'card=c1', '--anywhere')
+    assert numbers(database, 'hub') == [0, 2]
+
+
+def a_published_hypertable_loses_its_rows_day_by_day(world: Connectors, database: Postgres) -> None:
+    """A view stands in for TimescaleDB's catalog, and a trigger notes each statement."""
+    world.create('doors')
+    world.produce('doors', [entry(n, CARD if n else 'x', at=EARLIER_MS - n // 2 * 86_400_000) for n in range(4)])
+    world.worker(sink(database, 'doors', 'doors')).start()
+    world.expect(lambda: numbers(database, 'doors'), [0, 1, 2, 3])
+    database.sql("""CREATE PUBLICATION everything FOR ALL TABLES; CREATE MATERIALIZED VIEW cards AS SELECT card FROM doors;
+        CREATE SCHEMA timescaledb_information; CREATE VIEW timescaledb_information.dimensions AS SELECT
+          'public'::name AS hypertable_schema, 'doors'::name AS hypertable_name, 1 AS dimension_number,
+          'at'::name AS column_name, 'timestamptz'::regtype AS column_type;
+        CREATE TABLE statements (query text); CREATE FUNCTION note() RETURNS trigger LANGUAGE plpgsql
+          AS 'BEGIN INSERT INTO statements VALUES (current_query()); RETURN NULL; END';
+        CREATE TRIGGER note AFTER DELETE ON doors EXECUTE FUNCTION note()""")
+    assert 'run `REFRESH MATERIALIZED VIEW cards`' in erase(world, 'doors', '--where', f'card={CARD}')
+    assert numbers(database, 'doors') == [0]
+    assert database.sql("SELECT query LIKE '% AND at >= % AND at <= %' FROM statements") == [['t'], ['t']]
+
+
+def a_limit_on_statements_stops_no_erasure_and_a_history_is_named(world: Connectors, database: MySql) -> None:
+    """MySQL has no versioned tables, and limits no DELETE."""
+    is_mariadb = database.scheme == 'mariadb'
+    world.create('doors')
+    world.produce('doors', [entry(0, CARD), entry(1, 'x')])
+    database.sql('ALTER USER edgelog WITH MAX_STATEMENT_TIME 2' if is_mariadb else 'SET GLOBAL max_execution_time = 2000')
+    world.worker(sink(database, 'doors', 'doors')).start()
+    world.expect(lambda: numbers(database, 'doors'), [0, 1])
+    if is_mariadb:
+        database.sql(
+            'ALTER TABLE doors ADD SYSTEM VERSIONING; CREATE TRIGGER slow BEFORE DELETE ON doors FOR EACH ROW DO SLEEP(3)'
+        )
+    assert ('run `DELETE HISTORY FROM doors`' in erase(world, 'doors', '--where', f'card={CARD}')) == is_mariadb
+    assert numbers(database, 'doors') == [1]
+
+
 def is_searching(world: Connectors) -> bool:
     reports = {key: value for key, value, _ in world.read('edgelog.workers') if key.startswith('obeyed/')}
     return any(report['busy'] or report['problem'] for report in map(json.loads, reports.values()))
@@ -201,8 +288,12 @@ def a_result_leaves_its_table_and_its_window_stays(world: Connectors, database: 
 ALL = [
     an_erasure_takes_only_the_named_rows,
     a_similar_value_keeps_its_row,
+    a_column_of_another_kind_confuses_no_values,
+    former_tables_are_searched_and_what_has_vanished_is_named,
+    a_wide_table_loses_its_row,
     a_sink_that_is_killed_while_it_erases_finishes_later,
     an_undone_import_leaves_the_table,
     a_shared_table_loses_a_row_only_once_each_topic_names_it,
     a_result_leaves_its_table_and_its_window_stays,
 ]
+ON_SERVERS = [a_published_hypertable_loses_its_rows_day_by_day, a_limit_on_statements_stops_no_erasure_and_a_history_is_named]

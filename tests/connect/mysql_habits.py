@@ -238,7 +238,7 @@ def printed_statements_move_only_what_they_name(world: Connectors, database: MyS
     worker_said = worker.reason('climate')
     worker.process.stop()
     database.as_typed(worker_said[worker_said.index('DELETE FROM') :])
-    assert database.sql('SELECT "partition", next FROM edgelog_offsets') == [['1', '5']]
+    assert database.sql('SELECT "partition", next FROM edgelog_offsets WHERE "partition" >= 0') == [['1', '5']]
 
 
 def a_source_keeps_every_value(world: Connectors, database: MySql) -> None:

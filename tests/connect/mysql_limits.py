@@ -48,7 +48,7 @@ def a_batch_above_a_limit_of_time_or_size_is_halved(world: Connectors, database:
         faults['slow'] = 'DO SLEEP(3000)'
     for name, fault in faults.items():
         database.sql(f"""CREATE TABLE {name} (n int); CREATE TRIGGER {name} BEFORE INSERT ON {name} FOR EACH ROW
-            IF (SELECT next FROM edgelog_offsets WHERE connector = '{name}') - NEW.n > 2 THEN {fault}; END IF""")
+            IF (SELECT max(next) FROM edgelog_offsets WHERE connector = '{name}') - NEW.n > 2 THEN {fault}; END IF""")
     fill(world, climate=[('a', {'n': n}) for n in range(4)])
     worker = world.worker(''.join(sink(database, name=name, table=name, linger='2s') for name in faults) + LONG_SESSION).start()
     written(world, worker, slow=4, large=4)

@@ -67,6 +67,7 @@ SCENARIOS = [
     *event_times.ALL,
     *owners.ALL,
     *erasures.ALL,
+    *erasures.ON_SERVERS,
     *replays.ALL,
     *mysql_habits.ALL,
     *mysql_access.ALL,

@@ -2,6 +2,7 @@
 
 import json
 import os
+import subprocess
 from contextlib import closing
 
 from tests.connect.databases import Database, Postgres
@@ -189,6 +190,12 @@ def a_database_from_a_backup_gets_what_it_lacks(world: Connectors, database: Dat
     assert worker.metric('fenced_batches_total', 'climate') > 0
 
 
+def alert_kinds(world: Connectors) -> list[str]:
+    command = [world.bin / 'edgelog', 'status', '--json', '--brokers', world.brokers]
+    status = subprocess.run(command, capture_output=True, text=True, timeout=120, check=False)
+    return [alert['kind'] for alert in json.loads(status.stdout)['alerts']]
+
+
 def a_topic_whose_start_has_moved_on_is_continued(world: Connectors, database: Database) -> None:
     from confluent_kafka import TopicPartition
     from confluent_kafka.admin import AdminClient
@@ -208,6 +215,11 @@ def a_topic_whose_start_has_moved_on_is_continued(world: Connectors, database: D
     worker.start()
     world.wait(lambda: count(database, 'climate') == 20, 'what the log still has')
     assert worker.metric('missing_records_total', 'climate') == 10
+    assert [(loss['name'], loss['events']) for loss in world.rows('losses')] == [('climate', 10)]
+    assert 'missed_events' in alert_kinds(world)
+    world.create('edgelog.alerts')  # as the watcher would
+    world.run('alert', 'ack', 'climate')
+    assert 'missed_events' not in alert_kinds(world)
     # The offset after the log's end needs a person, and the advice in the status works.
     worker.process.stop()
     database.sql('UPDATE edgelog_offsets SET next = 1000')

@@ -26,7 +26,8 @@ constexpr const char* session_sql = R"(SET NAMES utf8mb4 COLLATE utf8mb4_bin;
     SET sql_mode = 'STRICT_ALL_TABLES,ERROR_FOR_DIVISION_BY_ZERO,NO_AUTO_VALUE_ON_ZERO,NO_ENGINE_SUBSTITUTION',
     @edgelog_zone = @@time_zone, lc_messages = 'en_US', autocommit = 1, completion_type = 'NO_CHAIN', unique_checks = 1,
     foreign_key_checks = 1, sql_select_limit = 18446744073709551615, sql_safe_updates = 0, sql_auto_is_null = 0,
-    sql_quote_show_create = 1, lock_wait_timeout = 2, innodb_lock_wait_timeout = 1, net_write_timeout = 600;
+    sql_big_selects = 1, sql_quote_show_create = 1, lock_wait_timeout = 2, innodb_lock_wait_timeout = 1,
+    net_write_timeout = 600;
     SELECT @@max_allowed_packet, @@log_bin AND @@binlog_format = 'STATEMENT')";
 
 template <class T>

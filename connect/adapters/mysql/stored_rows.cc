@@ -4,10 +4,15 @@
 
 #include <algorithm>
 
+#include "connect/adapters/mysql/schema.h"
 #include "connect/adapters/mysql/store.h"
 
 namespace edgelog::connect::mysql {
 namespace {
+
+// These lift the owner's limit on the time of one statement. MySQL has one only for SELECT, and ignores a hint of 0.
+constexpr const char* without_mariadb_limit = "/*M!100102 SET STATEMENT max_statement_time = 0 FOR */";
+constexpr const char* without_mysql_limit = "/*+ MAX_EXECUTION_TIME(2147483647) */";
 
 // `facts` are null for a table that was never described, which then has no TIMESTAMP.
 std::string read_in_utc(const TableFacts* facts, const Column& column) {
@@ -35,11 +40,46 @@ class Store::RowAccess final : public StoredRows {
     return kind.has_value();
   }
 
+  Result<Description> describe(const std::string& table) override {
+    const auto kind = TAKE(read_kind(database_, table));
+    const bool is_view = kind && kind->engine.empty();
+    auto facts = TAKE(is_view ? read_view_facts(database_, table) : read_facts(database_, table));
+    Description description;
+    for (const Definition& column : facts.columns) description.columns.push_back(column_of(column));
+    const auto noted = TAKE(read_own(database_, table));
+    description.own = noted ? noted : own_by_comments(facts.columns);
+    described_[table] = std::move(facts);
+    return description;
+  }
+
+  Result<std::vector<std::string>> marked_tables() override {
+    const auto found = TAKE(database_.rows(
+        "SELECT DISTINCT CONCAT(TABLE_SCHEMA, '.', TABLE_NAME) FROM information_schema.COLUMNS JOIN "
+        "information_schema.TABLES USING (TABLE_SCHEMA, TABLE_NAME) WHERE TABLE_SCHEMA = DATABASE() AND TABLE_TYPE <> "
+        "'VIEW' AND COLUMN_COMMENT = " +
+        literal(device_time_comment)));
+    std::vector<std::string> tables;
+    for (const auto& row : found) tables.push_back(row.front().value_or(""));
+    return tables;
+  }
+
+  // DELETE HISTORY takes no condition on the rows, so it would also take the versions that the owner wants.
+  Result<std::vector<OtherCopy>> copies_of(const std::string& table) override {
+    const TableFacts* const facts = facts_of(table);
+    if (facts == nullptr || !facts->version.definition.contains("WITH SYSTEM VERSIONING"))
+      return std::vector<OtherCopy>();
+    return std::vector<OtherCopy>{
+        {fmt::format("Deleted rows in the history of the system-versioned table {}", table),
+         fmt::format("run `DELETE HISTORY FROM {}`, which removes the earlier versions of all its rows", table)}};
+  }
+
   Status scan(const std::string& table, const std::vector<Column>& columns, const Visit& visit) override {
     std::string selected = fingerprint_sql(facts_of(table), columns);
     for (const Column& column : columns) selected += ", " + read_in_utc(facts_of(table), column);
-    return database_.stream(fmt::format("SELECT {} FROM {}", selected, quoted_table(table)),
-                            [&](std::span<const Text> row) { return visit(row[0].value_or(""), row.subspan(1)); });
+    const std::string sql =
+        fmt::format("{} SELECT {} {} FROM {}", without_mariadb_limit, database_.is_mariadb() ? "" : without_mysql_limit,
+                    selected, quoted_table(table));
+    return database_.stream(sql, [&](std::span<const Text> row) { return visit(row[0].value_or(""), row.subspan(1)); });
   }
 
   Result<std::int64_t> erase_rows(const std::string& table, const std::vector<Column>& columns,
@@ -50,7 +90,7 @@ class Store::RowAccess final : public StoredRows {
     while (!fingerprints.empty()) {
       const auto part = fingerprints.first(std::min(at_once, fingerprints.size()));
       fingerprints = fingerprints.subspan(part.size());
-      TRY(database_.run(fmt::format("DELETE FROM {} WHERE {} IN ('{}')", quoted_table(table),
+      TRY(database_.run(fmt::format("{} DELETE FROM {} WHERE {} IN ('{}')", without_mariadb_limit, quoted_table(table),
                                     fingerprint_sql(facts_of(table), columns), fmt::join(part, "','"))));
       deleted += static_cast<std::int64_t>(database_.matched().at(0));
     }
@@ -67,12 +107,13 @@ class Store::RowAccess final : public StoredRows {
 
  private:
   const TableFacts* facts_of(const std::string& table) const {
-    const auto found = store_.tables_.find(table);
-    return found == store_.tables_.end() ? nullptr : &found->second;
+    const auto found = described_.find(table);
+    return found == described_.end() ? nullptr : &found->second;
   }
 
   Store& store_;
   Connection& database_;
+  std::map<std::string, TableFacts> described_;
 };
 
 StoredRows* Store::stored_rows() {

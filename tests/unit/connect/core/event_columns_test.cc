@@ -80,6 +80,14 @@ TEST(EventColumns, ThatASinkMayHaveAddedForAFieldRefuseNoRow) {
   EXPECT_EQ(sheet.cells[2].text(), R"({"device":"door"})");
 }
 
+TEST(EventColumns, ThatAreTooShortRefuseTheRowInsteadOfStayingEmpty) {
+  for (const char* name : {"site", "device"}) {
+    const Sheet sheet = event_in({{name, Type::text, "varchar", 2}, {"misfits", Type::json}});
+    ASSERT_EQ(sheet.refused.size(), 1U) << name;
+    EXPECT_THAT(sheet.refused[0].reason, testing::HasSubstr("make it longer"));
+  }
+}
+
 TEST(EventColumns, OfNumbersTakeNoNameThatWouldBecomeAnother) {
   for (const Type type : {Type::int64, Type::numeric, Type::float64}) {
     const std::vector<Column> columns{{"device", type}, {"misfits", Type::json}};

@@ -42,7 +42,7 @@ TEST(Fit, AnIntegerColumnRefusesFractionsAndWhatIsTooLarge) {
 
 TEST(Fit, AStringThatIsANumberGoesToANumericColumn) {
   EXPECT_EQ(text(Type::float64, "21.5"), "21.5");
-  for (const char* bad : {"unavailable", "", "21,5", "0x10", "NaN", "1 ", "+1", "."})
+  for (const char* bad : {"unavailable", "", "21,5", "0x10", "NaN", "1 ", "+1", ".", "0001001", "-01.5"})
     EXPECT_EQ(text(Type::float64, bad), std::nullopt) << bad;
 }
 

@@ -45,6 +45,22 @@ TEST(Sheet, WhatDoesNotFitIsKeptAsJson) {
   EXPECT_EQ(sheet.misfits, 2U);
 }
 
+TEST(Sheet, AValueThatCouldPassForAnotherKeepsItsOriginalWhereErasuresSearch) {
+  const std::vector<Column> mixed{
+      {"misfits", Type::json}, {"n", Type::float64}, {"s", Type::text}, {"b", Type::boolean}};
+  const std::vector rows{
+      row({{"n", {Json::string, "2.10", R"("2.10")"}},
+           field("s", Json::number, "2.10"),
+           field("b", Json::number, "1")}),
+      row({field("n", Json::string, "7"), field("s", Json::number, "7"), field("b", Json::string, "true")}),
+      row({field("n", Json::number, "2.10"), field("s", Json::string, "2.10"), field("b", Json::null, "null")})};
+  const Sheet sheet = lay_out(rows, mixed, {.keeps_kinds = true}, false);
+  EXPECT_EQ(cell(sheet, 0, 0), R"({"n":"2.10","s":2.10,"b":1})");
+  EXPECT_EQ(cell(sheet, 0, 1), "2.10");
+  EXPECT_EQ(sheet.misfits, 3U);
+  EXPECT_EQ(lay_out(rows, mixed, {}, false).misfits, 0U);
+}
+
 TEST(Sheet, WithoutAColumnForMisfitsTheRecordIsRefused) {
   const std::vector<Column> bare{{"key", Type::text}, {"t", Type::float64}};
   const std::vector rows{row({field("t", Json::string, "off")}), row({field("t", Json::number, "1")})};

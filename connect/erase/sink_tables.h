@@ -1,0 +1,31 @@
+#pragma once
+// Finds the tables that may have a sink's rows of one topic: its present one, and those that it wrote before.
+#include <set>
+
+#include "connect/port/table_store.h"
+
+namespace edgelog::connect {
+
+// One that a sink has created, so that an erasure searches it.
+struct SearchedTable {
+  std::string name;
+  Description description;
+  TableRules rules;                             // with which it was last written
+  std::set<std::string> other_topics = {};      // whose rows it may have too
+  std::set<std::string> vanished_columns = {};  // that may have had values
+};
+
+struct SinkTables {
+  std::vector<SearchedTable> searched = {};  // The present one is first, if it is among them.
+  bool is_present_owners = false;            // The present one exists, and no sink has created it.
+  std::vector<OtherCopy> copies = {};
+};
+
+struct TableQuestion {
+  std::string sink, topic, present_table;
+  std::vector<std::string> present_topics;  // that the settings send there
+};
+
+Result<SinkTables> find_tables(TableStore& store, const TableQuestion& question);
+
+}  // namespace edgelog::connect
