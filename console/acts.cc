@@ -29,11 +29,15 @@ Result<std::string> line_of(const Object& form, std::string_view name, std::size
   return Error{Code::invalid, fmt::format("{}: expected one line of at most {} characters.", name, characters_max)};
 }
 
-Result<const Notice*> open_alarm_of(Visit& visit, const Object& form) {
-  for (const auto& alarm : visit.snapshot.alarms) {
-    if (alarm->cause != form.text("id") || alarm->site.empty()) continue;
-    visit.entry.site = alarm->site;
-    return alarm.get();
+// An alarm may end while somebody types a note or a reason, so with `typed` it is also sought in the history.
+Result<const Notice*> alarm_of(Visit& visit, const Object& form, bool typed) {
+  const std::string id = form.text("id");
+  const auto is_it = [&id](const auto& one) { return one->is_alarm() && one->cause == id && !one->site.empty(); };
+  for (const Notices* notices : {&visit.snapshot.alarms, &visit.snapshot.notices}) {
+    const auto found = std::ranges::find_if(*notices, is_it);
+    if (found == notices->end() || (!(*found)->open && !typed)) continue;
+    visit.entry.site = (*found)->site;
+    return found->get();
   }
   return Error{Code::not_found, "This is not among the open alarms. It may have ended."};
 }
@@ -81,7 +85,7 @@ Status aim_mute(Visit& visit, const Object& form, Mute& mute) {
     mute.alarms = true;
     return Ok{};
   }
-  const auto alarm = TAKE(open_alarm_of(visit, form));
+  const auto alarm = TAKE(alarm_of(visit, form, true));
   mute.site = alarm->site;
   mute.alarm = alarm->subject;
   mute.keys = {alarm->alarm.source_hash()};
@@ -149,6 +153,16 @@ Result<DeviceRule> limit_with_id(const Visit& visit, const DeviceRow& row, const
   return Error{Code::not_found, "This is not among the limits that caretakers have set for this device."};
 }
 
+// "lobby" is the room that the site's other devices call "Lobby".
+std::string usual_spelling(const Visit& visit, const DeviceRow& row, std::string room) {
+  const std::string lowered = text::lower_case(room);
+  visit.console.devices.read([&](const Registry& all) {
+    for (const auto& [device, given] : all.names().of_site(row.site))
+      if (device != row.device.name && text::lower_case(given.room) == lowered) room = given.room;
+  });
+  return room;
+}
+
 void remove_mutes_of(const Visit& visit, const DeviceRow& row, const DeviceRule& gone,
                      std::span<const DeviceRule> added, Act& act) {
   visit.console.devices.read([&](const Registry& all) {
@@ -161,15 +175,16 @@ void remove_mutes_of(const Visit& visit, const DeviceRow& row, const DeviceRule&
 
 Result<Act> plan_acknowledgement(Visit& visit, const Object& form) {
   const auto note = TAKE(line_of(form, "note", note_characters_max));
-  const auto found = TAKE(open_alarm_of(visit, form));
+  const auto found = TAKE(alarm_of(visit, form, !note.empty()));
   const Notice& alarm = *found;
   const bool takes = form.is_true("take");
-  if (alarm.is_still_on() && !takes)
+  if (alarm.open && alarm.is_still_on() && !takes)
     return Error{Code::locked, "This alarm is still on. It ends when its device or query says that it is over."};
   const bool watched = !visit.snapshot.watch.misses_alarms(visit.snapshot.at_ms);
   const Acknowledgement acknowledgement{visit.visitor.name, note, true, takes};
-  const char* const done = takes && alarm.alarm.ends_itself ? "The others will see that you are on it."
-                                                            : "Acknowledged. The alarm ends in a moment.";
+  const char* done = "Acknowledged. The alarm ends in a moment.";
+  if (takes && alarm.alarm.ends_itself) done = "The others will see that you are on it.";
+  if (!alarm.open) done = "The alarm has ended meanwhile. Your note is kept with it.";
   return Act{alerts_topic, acknowledgement_key(alarm.cause, acknowledgement), encode(acknowledgement),
              fmt::format("{}{}, alarm {}", takes ? "took " : "", alarm.subject, alarm.cause),
              watched ? done : "Your acknowledgement is stored, but takes effect only when alarms are watched again."};
@@ -211,7 +226,8 @@ Result<Act> plan_name(Visit& visit, const Object& form) {
   const std::string key = std::string(name_prefix) + row.key();
   if (name.empty() && room.empty())
     return Act{devices_topic, key, std::nullopt, "removed a name and room", "Removed the name and the room."};
-  return Act{devices_topic, key, name_row(row.site, {name, room}, visit.visitor.name), "set a name and room", "Saved."};
+  const DeviceName given{name, usual_spelling(visit, row, room)};
+  return Act{devices_topic, key, name_row(row.site, given, visit.visitor.name), "set a name and room", "Saved."};
 }
 
 Result<Act> plan_limit(Visit& visit, const Object& form) {
@@ -232,10 +248,14 @@ Result<Act> plan_limit(Visit& visit, const Object& form) {
       [&](const Registry& all) { changes = plan_rules(all.detectors().rules, {&rule, 1}, Saving::add); });
   if (!changes) return Error{Code::invalid, "This site has too many limits. Remove one first."};
   const RuleChanges::Record& saved = changes->records.back();
+  const bool is_broken = std::ranges::any_of(row.readings, [&](const Reading& one) { return is_beyond(rule, one); });
   Act act{devices_topic, saved.key, saved.value, "set the limit " + rule.condition(),
-          "Saved. The limit applies from the device's next value."};
+          is_broken ? "Saved. The latest value is already beyond this limit. The alarm follows if the next one is too."
+                    : "Saved. The limit applies from the device's next value."};
   const std::string replaces = form.text("replaces", act_key_bytes_max);
   if (replaces.empty() || replaces == saved.key) return act;
+  // This change was stored before, and its answer was lost.
+  if (!limit_with_id(visit, row, replaces) && limit_with_id(visit, row, saved.key)) return act;
   const auto old = TAKE(limit_with_id(visit, row, replaces));
   act.detail += " instead of " + old.condition();
   act.then_removed.emplace_back(devices_topic, replaces);

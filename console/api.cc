@@ -52,9 +52,14 @@ std::string note_filters(const Visit& visit, audit::Entry& entry) {
   return sasl::digest(sasl::Scram::sha256, values);
 }
 
+// The page makes the files of most lists itself, from the answers that it also shows.
+std::string_view action_of(const ApiRoute& route, const http::Request& request) {
+  return request.parameter("download").empty() ? route.action : "download";
+}
+
 // A large download takes hundreds of requests, and is one download.
 bool is_later_step(const ApiRoute& route, const http::Request& request) {
-  return std::string_view(route.action) == "download" &&
+  return action_of(route, request) == "download" &&
          !(request.parameter("cursor").empty() && request.parameter("until").empty());
 }
 
@@ -193,7 +198,7 @@ Status Api::record(const ApiRoute& route, const Visit& visit, const Snapshot& al
   audit::Entry entry = visit.entry;
   entry.user = visit.visitor.name;
   entry.address = visit.visitor.address;
-  entry.action = route.action;
+  entry.action = action_of(route, visit.request);
   entry.detail = fmt::format("{}{}", route.path, entry.detail);
   if (visit.is_viewer() && entry.site.empty()) entry.site = sites_in_view(visit.snapshot);
   if (route.need != Need::events && visit.topics_read.empty()) {

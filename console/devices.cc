@@ -4,6 +4,7 @@
 #include "console/mutes.h"
 #include "console/routes.h"
 #include "ops/devices/device_sheet.h"
+#include "ops/devices/temperatures.h"
 #include "ops/kafka/readings.h"
 #include "ops/model/format.h"
 
@@ -39,6 +40,9 @@ Status fetch_values(Visit& visit, std::vector<DeviceRow>& rows, Duration time_ma
     for (DeviceRow& row : rows) row.readings_unreadable = true;
   for (const DeviceRow& row : rows)
     for (const Reading& reading : row.readings) visit.topics_read.insert(reading.topic);
+  visit.console.devices.read([&rows](const Registry& all) {
+    for (DeviceRow& row : rows) try_limits(all.detectors().rules, row);
+  });
   visit.entry.fields = "latest values";
   return status;
 }
@@ -75,8 +79,11 @@ void put_limit(Document& out, const DeviceRule& rule) {
 
 // What the forms and the chart on a device's page need.
 void put_device_settings(Document& out, const Visit& visit, const DeviceRow& device) {
-  out.put_rows("limits", visit.limits_of(device), [&](const DeviceRule& rule) {
+  out.put_rows("limits", visit.limits_of(device), [&](DeviceRule rule) {
     out.put("id", rule_key(rule));
+    // It was set while this channel was listed as a device.
+    if (rule.devices != device.key() && !rule.is_for_doors())
+      rule.field.insert(0, rule.devices.substr(device.key().size() + 1) + '/');
     put_limit(out, rule);
   });
   out.put_rows("operator_limits", operators_rules_for(visit, device),
@@ -113,6 +120,7 @@ Status write_devices(Document& out, Visit& visit) {
     describe(out, row);
     put_mutes(out, mutes_of(snapshot, row));
   });
+  if (!request.parameter("site").empty()) out.put_rows("temperatures", temperatures_of(page.rows));
   for (const DeviceRow& row : page.rows) visit.named_sites.insert(row.site);
   if (!request.parameter("key").empty() && !page.rows.empty()) put_device_settings(out, visit, page.rows[0]);
   // A pattern may name any site, so viewers see none.

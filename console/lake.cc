@@ -69,8 +69,9 @@ Result<http::Answer> answer_lake(Visit& visit) {
   }
   std::vector<Job> jobs = known_jobs(visit.snapshot, &Snapshot::connectors, &Worker::connectors);
   std::erase_if(jobs, [](const Job& job) { return job.kind != "lake"; });
+  const std::int64_t updated_ms = visit.snapshot.log_error.empty() ? io::wall_now().value() : visit.snapshot.at_ms;
   return http::Answer{.body = document([&](Document& out) {
-                        describe_console(out, visit, io::wall_now().value());
+                        describe_console(out, visit, updated_ms);
                         out.put_texts("unreadable", {});
                         out.put_texts("silent_workers", visit.snapshot.silent_workers);
                         out.put_rows("jobs", jobs);

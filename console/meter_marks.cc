@@ -72,16 +72,54 @@ bool is_passed_on(const Cluster& cluster, const MeterMark& mark) {
   return found == known.end() ? !mark.is_set : mark.is_set && *found == *mark.replacement;
 }
 
-Status confirm_replacement(Cluster& cluster, const MeterMark& mark, const std::string& value_before) {
+// A mark with the value that restores what it changes.
+struct Revocable {
+  MeterMark mark;
+  std::string value, value_before;
+};
+
+// The first mark is written already. The others remove what it corrects.
+Status confirm_replacement(Cluster& cluster, const std::vector<Revocable>& marks) {
   constexpr Duration timeout = seconds(15);  // The page waits 30.
+  TableWriter writer(cluster, devices_topic);
+  for (const Revocable& one : std::span(marks).subspan(1)) writer.put(one.mark.record_key(), one.value);
+  TRY(writer.flush());
   for (const Instant deadline = io::boottime_now() + timeout; io::boottime_now() < deadline;) {
     cluster.pause(milliseconds(500));
-    if (is_passed_on(cluster, mark)) return Ok{};
+    if (std::ranges::all_of(marks, [&](const Revocable& one) { return is_passed_on(cluster, one.mark); })) return Ok{};
   }
-  TableWriter writer(cluster, devices_topic);
-  writer.put(mark.record_key(), value_before);
+  for (const Revocable& one : marks) writer.put(one.mark.record_key(), one.value_before);
   TRY(writer.flush());
   return watcher_is_needed();
+}
+
+// Moves the mark to its jump. Returns the times of the stored replacements that it corrects.
+Result<std::vector<std::int64_t>> place_mark(Visit& visit, MeterMark& mark, const ReplacementEntry& entry) {
+  const meter::Replacements stored = visit.console.devices.meter_marks(mark.site)[mark.meter].replaced;
+  use::MeterUse meter{mark.site, mark.meter, stored};
+  TRY(visit.with_cluster("", [&](Cluster& cluster) -> Status {
+    mark.replacement = TAKE(place_entry(cluster, meter, entry));
+    return Ok{};
+  }));
+  std::vector<std::int64_t> corrected;
+  for (const meter::Replacement& one : stored)
+    if (std::ranges::count(meter.replaced, one) == 0 && one.at_ms != mark.replacement->at_ms)
+      corrected.push_back(one.at_ms);
+  return corrected;
+}
+
+Result<std::vector<Revocable>> plan_replacement(Visit& visit, const Object& form, MeterMark& mark) {
+  if (visit.snapshot.watch.stopped(visit.snapshot.at_ms)) return watcher_is_needed();
+  std::vector<std::int64_t> corrected;
+  if (mark.is_set) corrected = TAKE(place_mark(visit, mark, {replacement_in(form), form.count("instead_of_ms")}));
+  std::vector<Revocable> marks;
+  const auto add = [&](const MeterMark& one) {
+    const std::string& by = visit.visitor.name;
+    marks.push_back({one, one.record_value(by), stored_mark(visit, one).record_value(by)});
+  };
+  add(mark);
+  for (const std::int64_t at_ms : corrected) add({mark.site, mark.meter, false, meter::Replacement{at_ms}});
+  return marks;
 }
 
 }  // namespace
@@ -97,15 +135,15 @@ Result<Act> plan_meter_mark(Visit& visit, const Object& form) {
   TRY(form.has("replaced_ms") ? read_replacement(form, mark) : read_membership(visit, form, mark));
   TRY(check_room_for(visit, mark));
   visit.entry.topic = mark.meter.topic;
+  std::vector<Revocable> marks;
+  if (mark.replacement) marks = TAKE(plan_replacement(visit, form, mark));
   Act act{devices_topic, mark.record_key(), mark.record_value(visit.visitor.name),
           fmt::format("{} a meter as {}", mark.is_set ? "marked" : "unmarked",
                       mark.replacement ? "replaced" : "a part of the total"),
           "Saved."};
   if (!mark.replacement) return act;
-  if (visit.snapshot.watch.stopped(visit.snapshot.at_ms)) return watcher_is_needed();
-  act.confirm = [mark, before = stored_mark(visit, mark).record_value(visit.visitor.name)](Cluster& cluster) {
-    return confirm_replacement(cluster, mark, before);
-  };
+  if (mark.replacement->at_ms != form.count("replaced_ms")) act.message = "Saved, at the time when the readings jump.";
+  act.confirm = [marks = std::move(marks)](Cluster& cluster) { return confirm_replacement(cluster, marks); };
   return act;
 }
 

@@ -79,7 +79,11 @@ std::map<TotalId, std::vector<use::MeterUse>> SiteMeters::totals() const {
   std::map<TotalId, std::vector<use::MeterUse>> all;
   for (const auto& [one, known] : meters)
     if (known.membership)
-      all[known.membership->total_of(one)].push_back({site, one, known.replaced, *known.membership});
+      all[known.membership->total_of(one)].push_back({.site = site,
+                                                      .meter = one,
+                                                      .replaced = known.replaced,
+                                                      .membership = *known.membership,
+                                                      .is_listed = known.is_listed});
   return all;
 }
 
@@ -125,6 +129,18 @@ std::string MeterDirectory::zone_of_site(const Building& site, const SiteMeters&
   return moments_in_zone(zone_) ? zone_ : "UTC";
 }
 
+void MeterDirectory::note_unlisted(SiteMeters& found) const {
+  if (found.meters.size() < 2 || !found.unlisted.empty() || !sees_imports_of(visit_, found.site)) return;
+  visit_.console.devices.read([&found](const Registry& all) {
+    const auto site = all.sites().find(found.site);
+    for (auto& [one, known] : found.meters) {
+      const std::string_view name = std::string_view(one.key).substr(found.site.size() + 1);
+      known.is_listed =
+          known.imported_until_ms != unknown || (site != all.sites().end() && find_named(site->second.devices, name));
+    }
+  });
+}
+
 // A part of a total must not pass for the whole.
 void MeterDirectory::hide_other_topics(SiteMeters& found) const {
   std::set<TotalId> incomplete;
@@ -151,6 +167,7 @@ SiteMeters MeterDirectory::of_site(const Building& site) const {
   for (auto& [one, membership] : members_of(imports, marks)) found.meters[one].membership = std::move(membership);
   found.zone = zone_of_site(site, found);
   hide_other_topics(found);
+  note_unlisted(found);
   return found;
 }
 
@@ -199,16 +216,19 @@ void put_total(Document& out, std::string_view name, const use::Total& total) {
   });
 }
 
-void write_total_cells(csv::Writer& sheet, const use::Total& total) {
+void write_total_cells(csv::Writer& sheet, const use::Total& total, std::string_view note) {
   if (total.used)
     sheet.number(fmt::format("{:.12g}", *total.used));
   else
     sheet.text("");
-  if (total.skips_replaced)
-    sheet.text(total.lacks_meter ? "in doubt, and without the step of a replaced meter"
-                                 : "without the step of a replaced meter");
-  else
-    sheet.text(total.in_doubt ? "in doubt" : "");
+  std::vector<std::string_view> remarks;
+  if (total.used && !note.empty()) remarks.push_back(note);
+  if (total.is_undecided) remarks.emplace_back("may count twice");
+  if (total.lacks_meter) remarks.emplace_back("a meter is missing");
+  if (total.skips_replaced) remarks.emplace_back("without the step of a replaced meter");
+  if (total.in_doubt && !total.is_undecided && !total.lacks_meter && !total.skips_replaced)
+    remarks.emplace_back("in doubt");
+  sheet.text(fmt::format("{}", fmt::join(remarks, ", ")));
 }
 
 Status write_meters(Document& out, Visit& visit) {

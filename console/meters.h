@@ -12,6 +12,7 @@ struct SiteMeters {
     std::optional<Membership> membership;
     meter::Replacements replaced;
     std::int64_t imported_until_ms = unknown, archived_until_ms = unknown;
+    bool is_listed = true;  // see use::MeterUse
   };
 
   std::string site;
@@ -37,6 +38,7 @@ class MeterDirectory {
   std::vector<const ImportSummary*> add_imports(SiteMeters& found) const;
   std::string zone_of_imports(const SiteMeters& found) const;
   std::string zone_of_site(const Building& site, const SiteMeters& found) const;
+  void note_unlisted(SiteMeters& found) const;
   void hide_other_topics(SiteMeters& found) const;
 
   const Visit& visit_;
@@ -64,8 +66,18 @@ Result<const Building*> metered_site(Visit& visit, const std::string& name);
 Status check_meter(const Visit& visit, const std::string& site, const Meter& asked);
 void put_amount(Document& out, std::string_view name, std::optional<double> amount);
 void put_total(Document& out, std::string_view name, const use::Total& total);
-// Two cells: the figure, and why it is in doubt.
-void write_total_cells(csv::Writer& sheet, const use::Total& total);
+// Two cells: the figure, and why it is in doubt. `note` stands before that.
+void write_total_cells(csv::Writer& sheet, const use::Total& total, std::string_view note = {});
+
+// A replacement as somebody has entered it.
+struct ReplacementEntry {
+  meter::Replacement told;
+  std::int64_t instead_of_ms = unknown;  // the time of a stored one that it corrects
+};
+// Returns it as it would be stored. Afterwards `meter.replaced` lacks the one that it corrects.
+Result<meter::Replacement> place_entry(Cluster& cluster, use::MeterUse& meter, const ReplacementEntry& entry);
+// Adds the member `trial` if the request has a replacement: where it would count, and which months it would change.
+Status put_trial(Document& out, Visit& visit, const use::MeterUse& meter, const std::string& zone);
 
 Status write_meters(Document& out, Visit& visit);
 Status write_use(Document& out, Visit& visit);

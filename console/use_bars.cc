@@ -132,7 +132,8 @@ void describe_member(Document& out, const use::MeterUse& one, const std::string&
   const auto day = [&zone](std::int64_t ms) { return use::date_text(use::date_in_zone(ms, zone)); };
   const meter::Span counted = one.service.counted;
   const std::int64_t from_ms = std::max(counted.from_ms, one.lifetime.value_or(meter::all_time).from_ms);
-  const std::int64_t to_ms = counted.to_ms < meter::all_time.to_ms ? counted.to_ms : one.service.expected.to_ms;
+  const meter::Service& last = one.returns.empty() ? one.service : one.returns.back();
+  const std::int64_t to_ms = last.counted.to_ms < meter::all_time.to_ms ? last.counted.to_ms : last.expected.to_ms;
   put_meter(out, one.meter);
   out.put("first_day", from_ms > meter::all_time.from_ms ? day(from_ms) : "");
   out.put("last_day", to_ms < meter::all_time.to_ms ? day(to_ms - 1) : "");
@@ -158,11 +159,14 @@ Status write_use(Document& out, Visit& visit) {
     out.put("label", chart.calendar.labels[index]);
     out.put("from_ms", span.from_ms);
     out.put("to_ms", span.to_ms);
+    // The hour that the clocks repeat is twice as long as that of another year.
+    const std::int64_t before_ms = chart.calendar.year_before[index].length_ms();
+    out.put("comparable", 8 * std::abs(span.length_ms() - before_ms) <= before_ms);
     put_total(out, "use", total_of(chart.meters, index));
     put_total(out, "year_before", total_of(chart.year_before, index++));
   });
   put_steps(out, chart);
-  return Ok{};
+  return visit.request.parameter("meter").empty() ? Ok{} : put_trial(out, visit, chart.meters.at(0), chart.zone);
 }
 
 Status write_use_csv(Document& out, Visit& visit) {
@@ -177,8 +181,9 @@ Status write_use_csv(Document& out, Visit& visit) {
   sheet.end_row();
   for (std::size_t i = 0; i < chart.calendar.labels.size(); ++i) {
     sheet.text(chart.calendar.labels[i]);
-    write_total_cells(sheet, total_of(chart.meters, i));
-    write_total_cells(sheet, total_of(chart.year_before, i));
+    const bool is_running = chart.calendar.spans[i].to_ms > io::wall_now().value();
+    write_total_cells(sheet, total_of(chart.meters, i), is_running ? "so far" : "");
+    write_total_cells(sheet, total_of(chart.year_before, i), is_running ? "the whole period" : "");
     sheet.end_row();
   }
   out.put("csv", csv::byte_order_mark + sheet.take());

@@ -95,7 +95,8 @@ std::vector<DeviceRule> Visit::limits_of(const DeviceRow& device) const {
   console.devices.read([&](const Registry& all) {
     const Rules::ByKey& rules = all.detectors().rules.all();
     for (auto at = rules.lower_bound(prefix); at != rules.end() && at->first.starts_with(prefix); ++at)
-      if (const DeviceRule& rule = at->second.rule; rule.site == device.site && rule.devices == key)
+      if (const DeviceRule& rule = at->second.rule;
+          rule.site == device.site && (rule.devices == key || std::ranges::count(device.keys, rule.devices) > 0))
         limits.push_back(rule);
   });
   return limits;

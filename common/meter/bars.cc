@@ -40,6 +40,12 @@ void Bar::add_remark(Remark remark) {
     remarks.erase(std::ranges::min_element(remarks, {}, [](const Remark& one) { return std::abs(one.size); }));
 }
 
+void Bar::add(const Bar& other) {
+  if (other.used) used = used.value_or(0) + *other.used;
+  for (const Remark& remark : other.remarks) add_remark(remark);
+  if (other.largest_step.value > largest_step.value) largest_step = other.largest_step;
+}
+
 void Readings::add_counter(Reading reading) {
   constexpr std::size_t outside_max = 1'024;
   first_reading_ms_ = std::min(first_reading_ms_, reading.time_ms);
@@ -91,12 +97,17 @@ void Readings::trim_outside() {
   std::ranges::reverse(earlier_);
 }
 
-std::vector<Bar> Readings::bars(std::span<const Span> spans, const Charting& charting) && {
+std::vector<Reading> Readings::take_counter() {
   trim_outside();
   std::vector<Reading> counter = std::move(own_);
   sort_by_time(counter);
   counter.insert(counter.begin(), earlier_.begin(), earlier_.end());
   counter.insert(counter.end(), later_.begin(), later_.end());
+  return counter;
+}
+
+std::vector<Bar> Readings::bars(std::span<const Span> spans, const Charting& charting) && {
+  const std::vector<Reading> counter = take_counter();
   const Span covered = counter.empty() ? Span{} : Span{first_reading_ms_, last_reading_ms_};
   intervals_.insert(intervals_.begin(), intervals_before_.rbegin(), intervals_before_.rend());
   intervals_.insert(intervals_.end(), intervals_after_.begin(), intervals_after_.end());

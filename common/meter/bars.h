@@ -20,6 +20,8 @@ struct Bar {
   Reading largest_step;
 
   void add_remark(Remark remark);
+  // Adds what the same meter has counted in another part of this bar's time.
+  void add(const Bar& other);
 };
 
 inline constexpr Span all_time{INT64_MIN / 4, INT64_MAX / 4};
@@ -54,6 +56,8 @@ class Readings {
   // `spans` ascend within the period. A step belongs to the bar of booked_at() its second reading, and an interval to
   // the bar of its row's time.
   std::vector<Bar> bars(std::span<const Span> spans, const Charting& charting) &&;
+  // The counter's readings by ascending time.
+  std::vector<Reading> take_counter();
 
  private:
   bool may_cover_earlier_part() const;

@@ -39,12 +39,9 @@ RunningCounter::RunningCounter(std::string_view field, std::size_t first_own, St
 
 void RunningCounter::add(Reading reading) {
   now_ = {reading, added_++};
-  const std::span<const Replacement> due = take_due_replacements();
   if (now_.index == 0)
     start_at(now_, {.doubt = Doubt::first_reading});
-  else if (!due.empty())
-    change_meter(due);
-  else
+  else if (!take_replacement())
     take();
   zeros_ = reading.value == 0 ? zeros_ + 1 : 0;
   times_[now_.index % zeros_min] = reading.time_ms;
@@ -63,32 +60,6 @@ std::vector<std::size_t> RunningCounter::open_steps() const {
   for (std::size_t age = 0; age < trail_.size(); ++age) open.push_back(trail_[age].index);
   std::erase_if(open, [&](std::size_t index) { return index < first_own_; });
   return open;
-}
-
-std::span<const Replacement> RunningCounter::take_due_replacements() {
-  std::size_t count = 0;
-  while (count < replacements_.size() && replacements_[count].at_ms <= now_.time_ms) ++count;
-  return std::exchange(replacements_, replacements_.subspan(count)).first(count);
-}
-
-// The step is the rest of the old meter and the beginning of the new one. A part is left out, in doubt, if its reading
-// is unknown or does not fit.
-void RunningCounter::change_meter(std::span<const Replacement> due) {
-  for (std::size_t age = trail_.size(); age-- > 0;)
-    if (trail_[age].is_pending()) count(trail_[age]);  // No later reading can take it back.
-  pending_ = 0;
-  Step step{0.0};
-  const auto add_part = [&step](std::optional<double> from, std::optional<double> to) {
-    if (from && to && *to >= *from)
-      *step.used += *to - *from;
-    else
-      step.doubt = Doubt::fall;
-  };
-  std::optional<double> level = top();
-  for (const Replacement& one : due) add_part(std::exchange(level, one.new_first), one.old_last);
-  add_part(level, now_.value);
-  if (trail_.pace_until(now_.time_ms).steps > 0 && is_huge(*step.used, now_.time_ms)) step.doubt = Doubt::huge_rise;
-  start_at(now_, step);
 }
 
 void RunningCounter::take() {
@@ -147,8 +118,7 @@ bool RunningCounter::may_have_restarted(Reading reading) const {
 bool RunningCounter::restarted_in_pause() const {
   const Reading reading = now_;
   if (zeros_ < zeros_min || reading.value <= 0 || !one_kwh_) return false;
-  const std::int64_t first_zero_ms = times_[now_.index % zeros_min],
-                     last_zero_ms = times_[(now_.index - 1) % zeros_min];
+  const std::int64_t first_zero_ms = times_[now_.index % zeros_min], last_zero_ms = previous_ms();
   const std::int64_t pause_ms = reading.time_ms - last_zero_ms;
   if (pause_ms <= last_zero_ms - first_zero_ms) return false;
   const double hours = std::min(24.0, static_cast<double>(pause_ms) / hour_ms);

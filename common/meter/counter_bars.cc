@@ -26,6 +26,7 @@ bool is_noticeable(std::int64_t ms, Span bar) {
 struct TimedStep : Step {
   Span time;
   double change = 0;  // of the display
+  bool is_replacement = false;
 
   double rate() const { return used.value_or(0) / static_cast<double>(std::max<std::int64_t>(1, time.length_ms())); }
 };
@@ -41,6 +42,7 @@ std::vector<TimedStep> timed_steps(std::span<const Reading> readings, const Char
     if (!steps[i].used && !steps[i].in_doubt()) continue;
     timed.push_back(
         {steps[i], {readings[last].time_ms, readings[i].time_ms}, readings[i].value - readings[last].value});
+    timed.back().is_replacement = std::ranges::count(counter.exchanges(), i, &RunningCounter::Exchange::index) > 0;
     last = i;
   }
   return timed;
@@ -102,7 +104,7 @@ class CounterBars {
     *bar.used += used;
     if (used > bar.largest_step.value) bar.largest_step = {step.time.to_ms, used};
     if (i == 0 && (has_intervals || begins_in_time(span))) return;
-    if (step.doubt == Doubt::fall && has_replacement_in(step.time))
+    if (step.doubt == Doubt::fall && step.is_replacement)
       bar.add_remark({"replaced", step.time.to_ms, step.change});
     else if (step.in_doubt())
       bar.add_remark({name_of(step.doubt), step.time.to_ms, step.used.value_or(step.change)});
@@ -114,12 +116,6 @@ class CounterBars {
 
   bool begins_in_time(Span span) const {
     return steps_[0].time.to_ms - std::max(span.from_ms, charting_.service.expected.from_ms) <= span.length_ms() / 100;
-  }
-
-  bool has_replacement_in(Span time) const {
-    return std::ranges::any_of(charting_.replacements, [time](const Replacement& one) {
-      return one.at_ms > time.from_ms && one.at_ms <= time.to_ms;
-    });
   }
 
   // A meter that is seldom read can be exchanged for a higher one without a huge rise. Unlike the start of a heating

@@ -10,6 +10,9 @@ namespace edgelog::meter {
 // Between readings that are so far apart, a reset can hide a hundredth of a month's use.
 inline constexpr std::int64_t seldom_read_ms = 7 * 3'600'000;
 
+// A replacement is sought so far from its recorded time: with both of its readings, and without.
+inline constexpr std::int64_t replacement_reach_ms = 45 * 86'400'000LL, vague_replacement_reach_ms = 2 * 86'400'000LL;
+
 // Readings are numbered from 0, in the order in which they are added.
 class RunningCounter {
  public:
@@ -26,6 +29,13 @@ class RunningCounter {
   // The readings whose steps add() and finish() may still change. There are at most ten, of any age.
   std::vector<std::size_t> open_steps() const;
 
+  // A step that was taken for a replacement.
+  struct Exchange {
+    std::size_t index = 0;
+    bool old_last_fits = true, new_first_fits = true;  // An unknown reading fits.
+  };
+  const std::vector<Exchange>& exchanges() const { return exchanges_; }
+
  private:
   struct Numbered : Reading {
     std::size_t index = 0;
@@ -37,8 +47,17 @@ class RunningCounter {
   static constexpr std::size_t zeros_min = 1 + confirmations;
 
   void take();
-  std::span<const Replacement> take_due_replacements();
-  void change_meter(std::span<const Replacement> due);
+  // counter_exchange.cc has these.
+  bool take_replacement();
+  bool take_due(std::span<const Replacement> due);
+  bool take_misdated(const Replacement& one);
+  bool explains_step(std::span<const Replacement> some) const;
+  bool is_jump() const;
+  bool is_implausible(double used) const;
+  std::optional<double> part_between(std::optional<double> from, std::optional<double> to) const;
+  Step step_across(std::span<const Replacement> some) const;
+  void change_meter(std::span<const Replacement> some, Step step);
+
   void drop_pending_above(double value);
   void end_dip();
   bool may_have_restarted(Reading reading) const;
@@ -56,11 +75,14 @@ class RunningCounter {
   bool is_large(double rise, double level) const;
   bool is_huge(double rise, std::int64_t time_ms) const;
   double top() const { return trail_[0].value; }
+  std::int64_t previous_ms() const { return times_[(now_.index - 1) % zeros_min]; }
 
   std::size_t first_own_;
   std::optional<double> one_kwh_, large_;
   StepOf step_of_;
-  std::span<const Replacement> replacements_;  // after now_
+  std::span<const Replacement> replacements_;
+  const Replacement* last_taken_ = nullptr;
+  std::vector<Exchange> exchanges_;
   Numbered now_;
   std::size_t added_ = 0, started_at_ = 0;
   std::size_t zeros_ = 0;                        // in a row, just before now_

@@ -367,6 +367,10 @@ paths:
         - $ref: '#/components/parameters/first_day'
         - $ref: '#/components/parameters/last_day'
         - $ref: '#/components/parameters/zone'
+        - $ref: '#/components/parameters/replaced_ms'
+        - $ref: '#/components/parameters/old_last'
+        - $ref: '#/components/parameters/new_first'
+        - $ref: '#/components/parameters/instead_of_ms'
       responses:
         '200': {description: OK, content: {application/json: {schema: {$ref: '#/components/schemas/Use'}}}}
         '429': {$ref: '#/components/responses/Busy'}
@@ -759,6 +763,26 @@ components:
       in: query
       description: 'The key of one meter, with `topic`. By default, the site''s total.'
       schema: {type: string}
+    replaced_ms:
+      name: replaced_ms
+      in: query
+      description: 'With `meter`, try a replacement without saving it. `trial` has the months that it would change.'
+      schema: {type: integer, format: int64, minimum: 0}
+    old_last:
+      name: old_last
+      in: query
+      description: 'The old meter''s last reading in that trial.'
+      schema: {type: number, minimum: 0}
+    new_first:
+      name: new_first
+      in: query
+      description: 'The new meter''s first reading in that trial.'
+      schema: {type: number, minimum: 0}
+    instead_of_ms:
+      name: instead_of_ms
+      in: query
+      description: 'The time of the stored replacement that the trial corrects.'
+      schema: {type: integer, format: int64, minimum: 0}
     meter_topic:
       name: topic
       in: query
@@ -1137,6 +1161,10 @@ components:
         is_state: {type: boolean}
         step_ms: {type: integer, format: int64}
         points: {type: array, items: {$ref: '#/components/schemas/Point'}}
+        heard:
+          description: 'For each point, a bit for each 32nd of its step that has a value. The lowest bit is the earliest.'
+          type: array
+          items: {type: integer, format: int64}
     Chart:
       description: 'It is one series, or with `keys` has a list of them.'
       allOf:
@@ -1159,6 +1187,24 @@ components:
         event_ms: {type: [integer, 'null'], format: int64}
         time_uncertain: {type: boolean}
         missing: {type: boolean, description: 'A rule watches it, and the device goes on sending without it.'}
+        beyond: {type: string, description: 'A limit that it is beyond, whether or not that has raised its alarm yet.'}
+    Thermometer:
+      type: object
+      required: [device, name]
+      properties:
+        device: {type: string, description: 'The key of a device in the same answer.'}
+        name: {type: string, description: 'One of its values.'}
+    Temperature:
+      type: object
+      required: [room, is_room, temperature_c, event_ms, cold, sensors]
+      properties:
+        room: {type: string}
+        is_room: {type: boolean, description: 'Otherwise it is one thermometer, such as a fridge''s, or one without a room.'}
+        temperature_c: {type: [number, 'null']}
+        event_ms: {type: [integer, 'null'], format: int64}
+        setpoint_c: {type: number}
+        cold: {type: boolean}
+        sensors: {type: array, items: {$ref: '#/components/schemas/Thermometer'}}
     Detector:
       type: object
       required: [key, kind, field, state, rule, set_by, went_off_ms]
@@ -1236,6 +1282,10 @@ components:
             operator_limits: {type: array, items: {$ref: '#/components/schemas/Limit'}}
             rooms: {type: array, items: {type: string}}
             has_commands: {type: boolean}
+            temperatures:
+              description: 'With `site` and `values`, those of the devices on this page.'
+              type: array
+              items: {$ref: '#/components/schemas/Temperature'}
     Sheet:
       allOf:
         - $ref: '#/components/schemas/Answer'
@@ -1408,7 +1458,8 @@ components:
           description: 'Meters that measure the same. Of each pair, the newer takes over.'
           type: array
           items: {$ref: '#/components/schemas/MeterId'}
-        replaced_ms: {type: integer, format: int64, description: 'Readings from this time on are the new meter''s.'}
+        replaced_ms: {type: integer, format: int64, description: 'About when the meter was replaced. It is stored at the jump of the readings, or refused.'}
+        instead_of_ms: {type: integer, format: int64, description: 'The time of a stored replacement that this one corrects.'}
         old_last: {type: number, description: 'The old meter''s last reading, in the unit of `field`.'}
         new_first: {type: number, description: 'The new meter''s first reading.'}
     Amount:
@@ -1429,6 +1480,20 @@ components:
         to_ms: {type: integer, format: int64}
         use: {$ref: '#/components/schemas/Amount'}
         year_before: {$ref: '#/components/schemas/Amount'}
+        comparable: {type: boolean, description: 'The bar of the year before lasted about as long.'}
+    ChangedMonth:
+      type: object
+      required: [label, before, after]
+      properties:
+        label: {type: string}
+        before: {$ref: '#/components/schemas/Amount'}
+        after: {$ref: '#/components/schemas/Amount'}
+    ReplacementTrial:
+      type: object
+      required: [replaced_ms, months]
+      properties:
+        replaced_ms: {type: integer, format: int64, description: 'The time at which it would be stored.'}
+        months: {type: array, items: {$ref: '#/components/schemas/ChangedMonth'}}
     UseStep:
       type: object
       required: [key, topic, kind, at_ms, size]
@@ -1453,6 +1518,7 @@ components:
             meters: {type: array, items: {$ref: '#/components/schemas/ChartedMeter'}}
             bars: {type: array, items: {$ref: '#/components/schemas/UseBar'}}
             steps: {type: array, items: {$ref: '#/components/schemas/UseStep'}}
+            trial: {$ref: '#/components/schemas/ReplacementTrial'}
     MonthlyTotal:
       type: object
       required: [field, unit, last_month, this_month]
@@ -1797,6 +1863,7 @@ components:
         members: {type: [integer, 'null'], format: int64}
         lag: {type: [integer, 'null'], format: int64}
         lag_ms: {type: [integer, 'null'], format: int64}
+        uncommitted: {type: integer, format: int64, description: 'Partitions with events that `lag` leaves out, since they have no commit.'}
         expired: {type: [integer, 'null'], format: int64}
         topics: {type: array, items: {type: string}}
     Groups:

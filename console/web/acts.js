@@ -40,16 +40,42 @@ function plainRefusal(form, message) {
 }
 
 // The form stands outside the view, so that no refresh disturbs it. `act` returns the path and the body for its values.
-function ask({ title, text, fields = [], confirm, act }, { reload }) {
+// `preview` resolves to what the act would change, and nothing is sent before that has stood in the form.
+function ask({ title, text, fields = [], confirm, act, preview, done }, { reload }) {
   const problem = h('p', { class: 'status critical', role: 'alert' }),
     submit = h('button', { type: 'submit', class: 'act primary' }, confirm);
+  const outcome = h('div', { role: 'status' }),
+    typed = () => Object.fromEntries(new FormData(dialog.firstChild));
+  let previewed, timer;
+  const showOutcome = async () => {
+    clearTimeout(timer);
+    if (!dialog.open || dialog.querySelector(':invalid')) return;
+    const values = JSON.stringify(typed());
+    outcome.textContent = 'Checking…';
+    const { shown = '', refusal = '' } = await preview(typed()).then(
+      (element) => ({ shown: element }),
+      (error) => ({ refusal: plainRefusal(dialog.firstChild, error.message) }),
+    );
+    if (values !== JSON.stringify(typed())) return;
+    outcome.replaceChildren(shown);
+    problem.textContent = refusal;
+    previewed = shown && values;
+  };
+  const oninput = () => {
+    clearTimeout(timer);
+    outcome.replaceChildren();
+    previewed = '';
+    timer = setTimeout(showOutcome, 600);
+  };
   const onsubmit = async (event) => {
     event.preventDefault();
-    const [path, body] = act(Object.fromEntries(new FormData(event.target)));
+    if (preview && previewed !== JSON.stringify(typed())) return showOutcome();
+    const [path, body] = act(typed());
     submit.disabled = true;
     submit.textContent = 'Sending…';
     try {
       announce(plainCondition((await post(`acts/${path}`, body)).message));
+      done?.(body);
       dialog.close();
       reload();
       setTimeout(() => reload({ quietly: true }), 1200); // By then the console has read the change back.
@@ -64,10 +90,11 @@ function ask({ title, text, fields = [], confirm, act }, { reload }) {
     { 'aria-label': title, onclose: () => dialog.remove() },
     h(
       'form',
-      { onsubmit },
+      { onsubmit, oninput: preview && oninput },
       h('h2', {}, title),
       text && h('p', {}, text),
       fields,
+      preview && outcome,
       problem,
       h(
         'p',
@@ -187,6 +214,11 @@ export const unmute = (mute, context) =>
     context,
   );
 
+// The console needs a moment to read a name back.
+let lastNamed = {};
+const namedOf = (device) =>
+  lastNamed.key === device.key && Date.now() < lastNamed.until_ms ? lastNamed : { name: device.given_name, room: device.room };
+
 export const name = (device, rooms, context) =>
   button(
     'Name and room',
@@ -195,8 +227,8 @@ export const name = (device, rooms, context) =>
       text: 'Lists, charts and messages use these. Leave both empty to remove them.',
       confirm: 'Save',
       fields: [
-        input('Name', { name: 'name', value: device.given_name, maxlength: 64, autofocus: true }),
-        input('Room', { name: 'room', value: device.room, maxlength: 64, list: 'rooms' }),
+        input('Name', { name: 'name', value: namedOf(device).name, maxlength: 64, autofocus: true }),
+        input('Room', { name: 'room', value: namedOf(device).room, maxlength: 64, list: 'rooms' }),
         h(
           'datalist',
           { id: 'rooms' },
@@ -204,6 +236,7 @@ export const name = (device, rooms, context) =>
         ),
       ],
       act: (values) => ['name', { key: device.key, ...values }],
+      done: (saved) => (lastNamed = { ...saved, until_ms: Date.now() + 10_000 }),
     }),
     context,
   );

@@ -1,11 +1,12 @@
 // The agents. One that is offline cannot tell its backlog.
 import { alarmList, labelText, loadAlarms } from './alerts.js';
 import { deviceTable, loadList } from './devices.js';
+import { withCode } from './faults.js';
 import { list, loader } from './list.js';
 import * as losses from './losses.js';
 import { mutedMark } from './mutes.js';
 import { siteName } from './names.js';
-import { none, stateMark } from './sources.js';
+import { lastSeen, none, stateMark } from './sources.js';
 import {
   ago,
   commands,
@@ -59,7 +60,7 @@ const labels = (a) =>
       i > 0 && ', ',
       h('a', { href: `#/agents?${new URLSearchParams({ label: `${name}=${value}` })}` }, `${name}=${value}`),
     ]);
-const clock = (a) => status(['ok', 'unknown'].includes(a.clock) ? 'ok' : 'warning', a.clock === 'ok' ? 'OK' : label(a.clock));
+const clock = (a) => stateMark(['ok', 'unknown'].includes(a.clock) ? 'ok' : 'warning', a.clock === 'ok' ? 'OK' : label(a.clock));
 const backlog = (a) => (a.backlog === null ? h('span', { class: 'muted' }, 'Unknown') : count(a.backlog));
 const oldest = (flow, a) => flow.oldest_ms && duration(a.seen_ms - flow.oldest_ms);
 const eta = (a) => (a.stalled ? 'Not draining' : a.eta_ms !== null && duration(a.eta_ms));
@@ -115,9 +116,9 @@ const columns = (now, rows) =>
     rows.some((a) => troubles(a).length) && {
       name: 'Problem',
       narrow: 'wide',
-      cell: (a) => troubles(a).join('; ').slice(0, 160),
+      cell: (a) => withCode(troubles(a).join('; ').slice(0, 160)),
     },
-    { id: 'seen', name: 'Last seen', num: true, sort: true, cell: (a) => ago(a.seen_ms, now) },
+    { id: 'seen', name: 'Last seen', num: true, sort: true, cell: (a) => ago(lastSeen(a), now) },
     { id: 'backlog', name: 'Backlog', num: true, sort: true, cell: waiting },
     rows.some(eta) && { id: 'eta', name: 'ETA', num: true, sort: true, cell: eta },
     rows.some((a) => a.gaps > 0) && {
@@ -145,7 +146,7 @@ const streams = (a) =>
         cell: (s) =>
           link('topics', s.topic, s.topic, s.topic.startsWith('edgelog.') ? null : { tab: 'table', key: `${a.site}/` }),
       },
-      { name: 'State', narrow: 'side', cell: (s) => status(streamLevels[s.state] ?? 'ok', label(s.state)) },
+      { name: 'State', narrow: 'side', cell: (s) => stateMark(streamLevels[s.state] ?? 'ok', label(s.state)) },
       { name: 'Backlog', num: true, cell: (s) => count(s.backlog) },
       { name: 'Size', num: true, cell: (s) => size(s.bytes) },
       { name: 'Oldest event', num: true, cell: (s) => oldest(s, a) },
@@ -163,7 +164,8 @@ const details = (a, context, { now } = context) =>
       'p',
       { class: 'lead' },
       state(a),
-      a.reason && `: ${a.reason}`,
+      a.state === 'offline' && a.since_ms > 0 && ` since ${time.date(a.since_ms)}`,
+      a.reason && [': ', withCode(a.reason)],
       ' · ',
       alertsLink(a, 'History of alerts'),
       a.muted_until_ms && ` · Muted until ${time.date(a.muted_until_ms)}`,
@@ -172,11 +174,11 @@ const details = (a, context, { now } = context) =>
     h(
       'ul',
       { class: 'troubles' },
-      troubles(a).map((line) => h('li', {}, line)),
-      a.notes.map((n) => h('li', { class: 'muted' }, `${n.subject}: ${n.text}`)),
+      troubles(a).map((line) => h('li', {}, withCode(line))),
+      a.notes.map((n) => h('li', { class: 'muted' }, withCode(`${n.subject}: ${n.text}`))),
     ),
     facts([
-      ['Last seen', ago(a.seen_ms, now)],
+      ['Last seen', ago(lastSeen(a), now)],
       ['Backlog', backlog(a)],
       oldest(a, a) && ['Oldest event', oldest(a, a)],
       eta(a) && ['ETA', eta(a)],

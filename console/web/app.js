@@ -3,6 +3,7 @@ import { get, lastSeen, notice, proof } from './api.js';
 import { refreshDangers, setTitle, watchDangers } from './dangers.js';
 import { siteName } from './names.js';
 import { showNav } from './nav.js';
+import { fixedPeriod, namedPeriod, periodChoices } from './period.js';
 import { resume, signIn, signOut } from './signin.js';
 import { banner, useSources } from './sources.js';
 import { announce, h, morph, showLoading, time, useLinkedZone, useZone, zoneName } from './ui.js';
@@ -46,18 +47,31 @@ let current = null; // the route and data on screen
 let request = null,
   timer = 0,
   paused = false,
+  followedLink = false,
   loadedAt = 0;
 
 function route() {
   const [path, query = ''] = location.hash.replace(/^#\/?/, '').split('?');
   const [view, name] = path.split('/').map((part) => new URLSearchParams(`n=${part}`).get('n')); // never throws
-  return { path, view: Object.hasOwn(views, view) ? view : '', name, query: Object.fromEntries(new URLSearchParams(query)) };
+  const members = new URLSearchParams(query);
+  if (history.state?.followsClock) for (const instant of ['from_ms', 'to_ms']) members.delete(instant);
+  return { path, view: Object.hasOwn(views, view) ? view : '', name, query: Object.fromEntries(members) };
+}
+
+// The address gets the instants of a word such as "last night", so a copy of it shows the same night next week. The tab
+// in which the word was chosen goes on following the clock.
+function addInstants({ path, query }) {
+  const instants = !fixedPeriod(query) && namedPeriod(query);
+  if (!instants) return;
+  const address = `#/${path}?${new URLSearchParams({ ...query, ...instants })}`;
+  if (address !== location.hash) history.replaceState({ followsClock: true }, '', address);
 }
 
 // Changes the query in the address. Paging adds a history entry; filters replace the current one.
 function set(changes, { push = false } = {}) {
   const { path, query } = route();
-  const next = new URLSearchParams(Object.entries({ ...query, ...changes }).filter(([, value]) => value !== ''));
+  const ended = periodChoices.some((name) => name in changes) && { from_ms: '', to_ms: '' };
+  const next = new URLSearchParams(Object.entries({ ...query, ...ended, ...changes }).filter(([, value]) => value !== ''));
   // Days and hours must mean the same to whoever gets the link.
   if (!current?.data.zone && ['period', 'since', 'until', 'from', 'dusk', 'dawn'].some((name) => next.has(name)))
     next.set('tz', zoneName());
@@ -81,7 +95,7 @@ function draw() {
   if (!data.refusal) showUser(data);
   useZone(data.zone);
   useSources(data, current.failure ?? '');
-  const page = view.render(data, { route, now: data.updated_ms, set, redraw: draw, reload });
+  const page = view.render(data, { route, now: data.down?.log ? data.now_ms : data.updated_ms, set, redraw: draw, reload });
   page.dataset.key = route.path;
   if (main.childNodes.length === 1) morph(main.firstChild, page);
   else main.replaceChildren(page);
@@ -148,16 +162,20 @@ async function show() {
     const data = await view.load(next, (path, query, headers) => get(path, query, signal, headers));
     if (signal.aborted) return;
     if (data.site_unknown && data.counts?.all === 0) throw sites.unseen(next.query.site);
+    const opensChart = followedLink && next.query.compare && next.query.compare !== current?.route.query.compare;
+    followedLink = false;
     const focused = document.activeElement !== document.body;
     current = { route: next, data };
     loadedAt = Date.now();
-    lastSeen.set(`${data.user} ${location.hash}`);
     pauseMs = data.again_ms ?? refreshMs;
     showLoading(false);
     draw();
+    addInstants(next);
+    lastSeen.set(`${data.user} ${location.hash}`);
     report();
     if (data.role !== 'auditor') watchDangers();
     if (moved) scrollTo(0, 0);
+    if (opensChart) document.querySelector('.compare')?.scrollIntoView();
     if (moved && focused) main.focus({ preventScroll: true });
   } catch (error) {
     if (error.status === 401 && (await resume(error.answer))) return show();
@@ -202,7 +220,10 @@ element('theme').onclick = () => {
 systemDark.onchange = nameTheme;
 nameTheme();
 
-addEventListener('hashchange', () => reload());
+addEventListener('hashchange', () => {
+  followedLink = true;
+  reload();
+});
 // The banner's requests go on in a paused tab, so they notice that its session has ended.
 addEventListener('refused', () => current && show());
 document.addEventListener('visibilitychange', () => {

@@ -1,8 +1,10 @@
 // The audit trail, newest first. The console reads it with the auditor's own login.
+import { fixedPeriod, periodMenu, periodText } from './period.js';
 import { listDownload } from './sheet.js';
-import { commands, count, field, h, menu, status, suggesting, table, time } from './ui.js';
+import { commands, count, field, h, status, suggesting, table, time } from './ui.js';
 
 const page = 100,
+  lateMs = 36e5,
   dayMs = 864e5;
 const periods = [
   ['1', 'Last 24 hours'],
@@ -20,6 +22,17 @@ addEventListener('hashchange', () => (search = null));
 
 const proof = () => password && { 'X-Edgelog-Password': encodeURIComponent(password) };
 
+const newestFirst = (a, b) => b.time_ms - a.time_ms;
+const idOf = (e) => `${e.writer} ${e.id} ${e.time_ms}`;
+
+// Entries reach the log out of order, so a page is a period: it has every entry from `from_ms` on, which is the time of
+// its hundredth.
+function addEntries(s, entries) {
+  const rows = [...new Map([...s.rows, ...entries].map((e) => [idOf(e), e])).values()].sort(newestFirst);
+  s.from_ms = rows[page - 1]?.time_ms;
+  s.rows = rows.filter((e) => !(e.time_ms < s.from_ms));
+}
+
 export async function load({ query }, api) {
   const id = JSON.stringify(query),
     days = Number(query.period ?? 30);
@@ -29,18 +42,24 @@ export async function load({ query }, api) {
       site: query.site,
       topic: query.topic,
       action: query.action,
-      from_ms: days > 0 ? Date.now() - days * dayMs : '',
+      ...(fixedPeriod(query) ?? { from_ms: days > 0 ? Date.now() - days * dayMs : '' }),
     };
-    search = { id, filter, rows: [], next: query.cursor, running: true };
+    search = { id, filter, rows: [], running: true };
   }
   const s = search;
   try {
-    // A finished search only asks whether its reader is still signed in.
-    const wanted = s.running ? { ...s.filter, cursor: s.next, limit: page - s.rows.length } : { cursor: 0 };
-    const step = await api('audit', { ...wanted, site: query.site }, proof());
-    if (s.running) Object.assign(s, { rows: [...s.rows, ...step.entries], next: step.next });
-    s.running &&= s.next !== null && s.rows.length < page;
-    return { ...step, search: s, again_ms: s.running ? 0 : 15_000 };
+    // Once it has finished, it looks only for what is new, or was stored late.
+    if (!s.next) s.began = Date.now();
+    const from_ms = Math.max(s.filter.from_ms || 0, s.from_ms ?? 0, s.read_ms ? s.read_ms - lateMs : 0);
+    const step = await api(
+      'audit',
+      { ...s.filter, from_ms, to_ms: query.before ?? s.filter.to_ms, cursor: s.next, limit: 500 },
+      proof(),
+    );
+    addEntries(s, step.entries);
+    s.next = step.next;
+    if (!s.next) Object.assign(s, { running: false, read_ms: s.began });
+    return { ...step, search: s, again_ms: s.next ? 0 : 15_000 };
   } catch (error) {
     if (error.status !== 403 || 'only_audits' in (error.answer ?? {})) throw error;
     password = '';
@@ -113,11 +132,11 @@ export function render(data, context) {
       reload,
     } = context,
     s = data.search;
-  const filter = (id, title, hint) => field(id, title, query[id], hint, (value) => set({ [id]: value, cursor: '' }));
+  const filter = (id, title, hint) => field(id, title, query[id], hint, (value) => set({ [id]: value, before: '' }));
   const button = (name, onclick) => h('button', { type: 'button', class: 'quiet', onclick }, name);
   // Reads of all sites match any name, so for a site that does not exist they would only hide the mistake.
   const isMeant = (e) => !data.site_unknown || e.site.split(', ').includes(query.site);
-  const rows = s.rows.filter(isMeant).sort((a, b) => b.time_ms - a.time_ms); // Entries may reach the log out of order.
+  const rows = s.rows.filter(isMeant);
   const readPage = async (api, place) => {
     const { entries, next } = await api('audit', { ...s.filter, ...place }, proof());
     return { rows: entries.filter(isMeant), next };
@@ -142,8 +161,9 @@ export function render(data, context) {
         filter('action', 'Action', 'All'),
         actions.map((action) => [action]),
       ),
-      menu('period', 'Period', periods, query.period ?? '30', (value) => set({ period: value, cursor: '' })),
+      periodMenu('period', periods, query.period ?? '30', query, () => (value) => set({ period: value, before: '' })),
     ),
+    h('div', {}, periodText(s.filter, s.read_ms)),
     h(
       'p',
       { class: 'pages' },
@@ -154,15 +174,15 @@ export function render(data, context) {
               search = null;
               reload();
             }),
-            s.next !== null && button('Older', () => set({ cursor: s.next }, { push: true })),
+            s.from_ms && button('Older', () => set({ before: s.from_ms }, { push: true })),
           ],
-      listDownload('audit', readPage, context.redraw),
+      listDownload('audit', readPage, context.redraw, newestFirst),
     ),
     table({
       caption: 'Audit trail',
       columns,
       rows,
-      key: (e) => `${e.writer} ${e.id}`,
+      key: idOf,
       empty: s.running ? 'Nothing yet.' : 'No matching entries.',
     }),
     commands('edgelog audit --from 30d --csv > audit.csv'),

@@ -23,11 +23,26 @@ const second = 1000,
 const timeSteps = [
   ...[1, 2, 5, 10, 15, 30].flatMap((n) => [n * second, n * minute]),
   ...[1, 2, 3, 6, 12].map((n) => n * hour),
-  ...[1, 2, 7, 14, 28, 91, 182, 364].map((n) => n * day),
+  ...[1, 2, 7, 14, 28].map((n) => n * day),
 ].sort((a, b) => a - b);
+
+// The first days of months, with the year in January.
+function monthTicks(begin, span) {
+  const every =
+    [1, 2, 3, 6, 12].find((months) => span / (30.5 * day * months) <= timeLabelsMax) ??
+    12 * Math.ceil(span / (365 * day * timeLabelsMax));
+  const first = new Date(begin - offset(begin)),
+    marks = [];
+  for (let month = every * Math.ceil((12 * first.getUTCFullYear() + first.getUTCMonth() + 1) / every); ; month += every) {
+    const ms = fromLocal(Date.UTC(Math.floor(month / 12), month % 12));
+    if (!(ms <= begin + span)) return marks;
+    marks.push([ms, month % 12 ? time.month(ms) : time.year(ms)]);
+  }
+}
 
 // Round local times within the span, and the format that tells them apart.
 function timeTicks(begin, span) {
+  if (span > 84 * day) return monthTicks(begin, span);
   const step = timeSteps.find((one) => span / one < timeLabelsMax) ?? Math.ceil(span / timeLabelsMax / day) * day;
   const moments = [];
   for (let local = Math.ceil((begin - offset(begin)) / step) * step; local + offset(local) <= begin + span; local += step)
@@ -99,8 +114,9 @@ function line(points, shown, x, y, kind = '', which = 'mean') {
 }
 
 // The axes and the cursor for these points. `draw` returns the paths, and `caption` the values at the shown moment.
-// The scale includes the values in `reach`. `words` name 0 and 1 instead. `missing` periods are shaded.
-function figure({ label, points, period = {}, missing = [], unit, redraw, draw, caption, reach = [], words }) {
+// `lines` have the points of each line. The scale includes the values in `reach`.
+// `words` name 0 and 1 instead. `missing` periods are shaded.
+function figure({ label, points, period = {}, missing = [], unit, redraw, draw, caption, reach = [], words, lines = [points] }) {
   if (!points.length) return h('p', { class: 'muted' }, 'No figures yet.');
   const newest = points.at(-1),
     begin = period.from_ms || points[0].at_ms,
@@ -109,14 +125,21 @@ function figure({ label, points, period = {}, missing = [], unit, redraw, draw, 
   const scale = words
     ? [1, 0]
     : ticks(Math.min(...reach, ...points.map((p) => p.min)), Math.max(...reach, ...points.map((p) => p.max)));
-  const tick = (value) => words?.[value] ?? (scale[0] < 10_000 ? number(Number(value.toPrecision(6))) : short(value));
+  // "100m" before a unit would read as a prefix.
+  const [perUnit, scaleUnit] = unit === 'Wh' && scale[0] >= 10_000 ? [1000, 'kWh'] : [1, unit],
+    isLong = scale[0] >= 10_000 && (!unit || unit.startsWith('/'));
+  const tick = (value) => words?.[value] ?? (isLong ? short(value) : number(Number((value / perUnit).toPrecision(10))));
   const x = (point) => (span ? Math.max(0, Math.min(1, (point.at_ms - begin) / span)) * width : width).toFixed(1);
   const y = (value) => (((scale[0] - value) / (scale[0] - scale.at(-1))) * height).toFixed(1);
   const at = Date.now() - begin > 864e5 ? time.date : span > 18e5 ? time.minute : time.second;
 
   const selected = selections.get(label) ?? newest.at_ms,
     near = nearest(points, selected),
-    shownMs = !isHeld(points) || Math.abs(near.at_ms - selected) < span / 60 ? near.at_ms : selected;
+    snapMs = span / (lines.some((one) => valueAt(one, selected)) ? 60 : 500), // A gap must not show its neighbour's value.
+    shownMs = !isHeld(points) || Math.abs(near.at_ms - selected) < snapMs ? near.at_ms : selected;
+  const [from, to] = [shownMs, shownMs === near.at_ms && near.count > 1 ? near.last_ms : shownMs].map((ms) =>
+    at(Math.max(begin, ms)),
+  );
   const select = (ms) => {
     if (ms === undefined) selections.delete(label);
     else selections.set(label, ms);
@@ -129,9 +152,9 @@ function figure({ label, points, period = {}, missing = [], unit, redraw, draw, 
   const box = ({ from_ms, to_ms }) => `M${x({ at_ms: from_ms ?? 0 })} 0V${height}H${x({ at_ms: to_ms })}V0Z`;
   return frame({
     label: `${label}. Use the arrow keys to read values.`,
-    caption: [caption(shownMs), ` at ${at(Math.max(begin, shownMs))}`],
+    caption: [caption(shownMs), from === to ? ` at ${from}` : ` from ${from} to ${to}`],
     chosen: selections.has(label),
-    scale: scale.map((value) => [tick(value), unit.startsWith('/') ? '' : ' ', unit]),
+    scale: scale.map((value) => [tick(value), unit.startsWith('/') ? '' : ' ', scaleUnit]),
     paths: [
       path('gap', missing.map(box)),
       ...draw(x, y, shownMs, grid),
@@ -199,15 +222,23 @@ export function stateChart({ points, words, ...more }) {
 // lines: up to twelve of {name, points}, which are held. Six colours come solid and dashed.
 export function linesChart({ lines, unit, ...more }) {
   const moments = new Map();
-  for (const { at_ms, mean, last } of lines.flatMap(({ points }) => points)) {
-    const old = moments.get(at_ms) ?? { min: mean, max: mean };
-    moments.set(at_ms, { at_ms, until_ms: at_ms, min: Math.min(old.min, mean, last), max: Math.max(old.max, mean, last) });
+  for (const { at_ms, mean, last, count = 1, last_ms = at_ms } of lines.flatMap(({ points }) => points)) {
+    const old = moments.get(at_ms) ?? { min: mean, max: mean, count, last_ms };
+    moments.set(at_ms, {
+      at_ms,
+      until_ms: at_ms,
+      count: Math.max(old.count, count),
+      last_ms: Math.max(old.last_ms, last_ms),
+      min: Math.min(old.min, mean, last),
+      max: Math.max(old.max, mean, last),
+    });
   }
   const kind = (i) => `colour-${i % 6}${i < 6 ? '' : ' dashed'}`;
   const value = (point) => (point ? `${number(Number(point.mean.toFixed(Math.abs(point.mean) < 10 ? 2 : 1)))} ${unit}` : '–');
   return figure({
     ...more,
     points: [...moments.values()].sort((a, b) => a.at_ms - b.at_ms),
+    lines: lines.map((one) => one.points),
     unit,
     caption: (ms) =>
       lines.map((one, i) =>

@@ -2,7 +2,8 @@
 import { get } from './api.js';
 import { linesChart } from './chart.js';
 import { missingNotes } from './missing.js';
-import { chartTools } from './period.js';
+import { chartTools, periodId, periodText } from './period.js';
+import { byText, sensorsOf } from './rooms.js';
 import { chartPeriod } from './series.js';
 import { none } from './sources.js';
 import { heldPoints, limitsOf, meanOf, newTrack, readStep } from './tracks.js';
@@ -25,17 +26,21 @@ const periods = [
 let comparison = null; // what has been read for the present period: by source, its track
 addEventListener('hashchange', () => (comparison = null));
 
-// The rooms and devices that have this field. A room's line is the mean of its devices.
-function candidates(devices, field) {
+// The rooms and devices that have this field. A room's line is the mean of its devices, and the console says which
+// of them make its temperature.
+function candidates({ devices, temperatures = [] }, field) {
   const sources = (list) =>
     list.flatMap((d) =>
       d.values.filter((v) => v.field === field && typeof v.value === 'number').map((v) => ({ ...v, device: d })),
     );
   const having = devices.filter((d) => sources([d]).length),
-    rooms = [...new Set(having.map((d) => d.room).filter(Boolean))].sort();
-  const alone = (d) => d.room && having.filter((other) => other.room === d.room).length === 1;
+    rooms =
+      field === 'temperature_c'
+        ? temperatures.filter((one) => one.is_room).map((one) => [one.room, sensorsOf(one, devices)])
+        : [...Map.groupBy(sources(having), (v) => v.device.room)].filter(([room]) => room);
+  const alone = (d) => rooms.some(([, own]) => own.every((v) => v.device === d) && own.length === sources([d]).length);
   return [
-    ...rooms.map((room) => ({ id: `room:${room}`, name: room, sources: sources(having.filter((d) => d.room === room)) })),
+    ...rooms.sort(([a], [b]) => byText(a, b)).map(([room, own]) => ({ id: `room:${room}`, name: room, sources: own })),
     ...having.map((d) => ({ id: `device:${d.name}`, name: deviceTitle(d), sources: sources([d]), redundant: alone(d) })),
   ];
 }
@@ -87,8 +92,18 @@ function follow(id, period, sources, redraw) {
   return c;
 }
 
-export function render(devices, { route: { query }, set, redraw }) {
-  const numbers = devices.flatMap(presentValues).filter((v) => typeof v.value === 'number');
+const sensorNote = ({ id, name, sources }) =>
+  id.startsWith('room:') &&
+  h(
+    'p',
+    { class: 'pages' },
+    `${name}: ${sources.length > 1 ? 'the mean of ' : ''}${sources.map((v) => deviceTitle(v.device)).join(', ')}`,
+  );
+
+// `listed` is an answer of the route `devices` for one site.
+export function render(listed, { route: { query }, set, redraw }) {
+  const now = Date.now();
+  const numbers = listed.devices.flatMap(presentValues).filter((v) => typeof v.value === 'number');
   const often = (field) => numbers.filter((v) => v.field === field).length;
   const fields = [...new Map(numbers.map((v) => [v.field, v])).values()].sort(
     (a, b) => isMinor(a) - isMinor(b) || often(b.field) - often(a.field),
@@ -96,18 +111,18 @@ export function render(devices, { route: { query }, set, redraw }) {
   if (!fields.length) return h('p', { class: 'muted' }, none('No device here has sent a number that you may see.', 'watcher'));
   const { field } = fields.find((v) => v.field === query.value) ?? fields[0],
     period = query.from === 'dates' || periods.some(([id]) => id === query.from) ? query.from : '1d';
-  const all = candidates(devices, field),
+  const all = candidates(listed, field),
     ids = (query.compare ?? '').split('\n');
   const chosen = ids
       .map((id) => all.find((one) => one.id === id))
       .filter(Boolean)
       .slice(0, linesMax),
     wanted = chosen.flatMap((one) => one.sources);
-  const id = `${period} ${query.since} ${query.until}`,
+  const id = periodId({ from: period, since: query.since, until: query.until, from_ms: query.from_ms, to_ms: query.to_ms }),
     c = follow(id, chartPeriod(period, query), wanted.length > devicesMax ? [] : wanted, redraw),
     seriesOf = (v) => c.tracks.get(sourceId(v)),
     missing = c.wanted.flatMap((track) => track.missing);
-  const heldOf = (v) => heldPoints(seriesOf(v), c.period, limitsOf(seriesOf(v), v.device, c.period, Date.now(), redraw));
+  const heldOf = (v) => heldPoints(seriesOf(v), c.period, limitsOf(seriesOf(v), v.device, c.period, now, redraw));
   const lineOf = ({ sources }) => meanOf(sources.map(heldOf));
   const lines = chosen.map((one) => ({
     name: one.name,
@@ -156,6 +171,7 @@ export function render(devices, { route: { query }, set, redraw }) {
           ),
         ),
     ),
+    h('div', {}, chosen.length > 0 && periodText(c.period)),
     h('p', { class: 'pages', role: 'status' }, note),
     missingNotes(missing),
     h(
@@ -165,5 +181,6 @@ export function render(devices, { route: { query }, set, redraw }) {
         (!note || lines.some((line) => line.points.length)) &&
         linesChart({ label: fieldOf(field).title, lines, unit: fieldOf(field).unit, period: c.period, missing, redraw }),
     ),
+    h('div', {}, chosen.map(sensorNote)),
   );
 }

@@ -8,15 +8,17 @@ import { plainCondition } from './values.js';
 const visibleMs = 3000,
   hiddenMs = 15_000;
 let answer = null,
+  named = {}, // the first danger with its device
   pageTitle = document.title,
   timer = 0,
   request = null;
 
 function summary() {
   if (!answer?.matching) return '';
-  const [{ title, site }] = answer.alarms;
+  const [{ id, title, site }] = answer.alarms,
+    place = [named.id === id && named.device, site && siteName(site)].filter(Boolean).join(', ');
   const more = answer.matching > 1 ? `, and ${count(answer.matching - 1)} more` : '';
-  return `${plainCondition(title)}${site ? ` at ${siteName(site)}` : ''}${more}`;
+  return `${plainCondition(title)}${place && ` at ${place}`}${more}`;
 }
 
 function draw() {
@@ -48,10 +50,22 @@ export async function refreshDangers() {
   }
   draw();
   timer = setTimeout(refreshDangers, document.hidden ? hiddenMs : visibleMs);
+  nameDevice();
+}
+
+// A device's name needs the right to read events, and the audit trail. The banner must wait for neither.
+async function nameDevice() {
+  const id = answer?.alarms[0]?.id;
+  if (!id || named.id === id) return;
+  named = { id };
+  const more = await get('alarms', { untaken_dangers: 1, limit: 1, values: 1 }).catch(() => null);
+  if (named.id === id && more?.alarms[0]?.id === id) named = more.alarms[0];
+  draw();
 }
 
 function stop() {
   answer = null;
+  named = {};
   request = null;
   draw();
 }

@@ -52,6 +52,8 @@ const meanings = {
 const levelOfAlarms = (d) => alarmLevel(...d.alarms.map((a) => a.title));
 function ownState(d) {
   if (d.alarms.length) return status(levelOfAlarms(d), [...new Set(d.alarms.map((a) => plainCondition(a.title)))].join(', '));
+  const beyond = states[d.state][0] === 'ok' && d.values.find((v) => v.beyond)?.beyond;
+  if (beyond) return status('warning', `${plainCondition(beyond)}, no alarm yet`);
   if (states[d.state][0] === 'ok' && d.values.some((v) => v.missing)) return status('warning', 'Value missing');
   return stateMark(...states[d.state], 'watcher');
 }
@@ -65,8 +67,9 @@ function battery(d) {
 
 const isAlarmEvent = (v) => v.field === 'event' && ['forced', 'held_open', 'duress', 'tamper'].includes(v.value);
 
-// The value that has raised one of the device's open alarms.
+// The value that has raised one of the device's open alarms, or is beyond a limit that has yet to raise one.
 export const alarming = (d, v) =>
+  Boolean(v.beyond) ||
   (v.value === true && alarmFields.includes(v.field)) ||
   (d.alarms.length > 0 &&
     (isAlarmEvent(v) || d.detectors.some((one) => one.state === 'on' && [v.field, v.name].includes(one.field))));
@@ -314,9 +317,9 @@ function details(data, context) {
     h(
       'p',
       { class: 'lead' },
-      (d.state !== 'learning' || d.values.some((v) => v.missing) || isDown('watcher')) &&
+      (d.state !== 'learning' || d.values.some((v) => v.missing || v.beyond) || isDown('watcher')) &&
         !isJustAlarmed &&
-        ownState({ ...d, alarms: [] }),
+        ownState(d.alarms.length ? { ...d, alarms: [], values: d.values.filter((v) => v.missing) } : d),
       d.state !== 'learning' && meanings[d.state] && `. ${meanings[d.state]}`,
       !['ok', 'learning'].includes(d.state) && [' It was last heard ', ago(d.last_ms, data.now_ms), '.'],
       d.silent_keys.length > 0 && ` Nothing comes from ${d.silent_keys.join(', ')}.`,

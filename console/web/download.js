@@ -24,7 +24,7 @@ export function download(name, fetchParts, redraw) {
     if (job?.running) return job.stop.abort();
     const mine = { running: true, stop: new AbortController(), text: 'Preparing the file' };
     job = mine;
-    const format = { zone: zoneName(), separator, partial: true };
+    const format = { zone: zoneName(), separator, partial: true, download: 1 };
     const tell = (text) => {
       mine.text = text;
       redraw();

@@ -1,15 +1,16 @@
 // Events as a table with a column for each field, such as who came through which door, for a period, with a download.
 import { downloadWithTimes } from './download.js';
+import { fetchSheet } from './event_sheet.js';
 import { missingNotes, withMissing } from './missing.js';
+import { keyHint, reasonOf, searchedKey } from './events.js';
 import { deviceName } from './names.js';
-import { periodOf, periodTools } from './period.js';
+import { periodId, periodOf, periodText, periodTools } from './period.js';
 import { none } from './sources.js';
-import { count, field, h, link, menu, plural, progress, status, table, time, timeNote } from './ui.js';
+import { field, h, link, menu, plural, progress, status, table, time, timeNote } from './ui.js';
 import { fieldOf, fieldsOf, shown } from './values.js';
 
 const page = 100,
-  columnsMax = 16,
-  downloadBytesMax = 200e6;
+  columnsMax = 16;
 const leading = ['event', 'result', 'person_name', 'person', 'direction', 'method', 'card', 'reader', 'open'];
 const alarming = new Set(['denied', 'forced', 'held_open']);
 let search = null; // what the steps have found for the present address
@@ -39,41 +40,22 @@ function olderPage({ found, messages, skip }) {
 
 // With `device`, only the events of that one's keys.
 export async function load({ name, query }, api, device) {
-  const id = JSON.stringify([name, query]);
+  const id = JSON.stringify([name, periodId(query)]);
   if (search?.id !== id) {
-    const filter = { key: device ?? query.key, with_parts: device && 1, text: query.text, by: 'event_time', ...periodOf(query) };
+    const filter = {
+      key: device ?? searchedKey(query.key),
+      with_parts: device && 1,
+      text: query.text,
+      by: 'event_time',
+      ...periodOf(query),
+    };
     const place = { before: Number(query.before) || 0, skip: Number(query.skip) || 0 };
-    search = { id, device, filter, ...place, found: [], messages: [], scanned: 0, running: true };
+    search = { id, device, filter, ...place, found: [], messages: [], scanned: 0, running: true, began: Date.now() };
   }
   const s = search;
   if (s.running) await searchOn(s, api);
   return { entries: s, again_ms: s.running ? 0 : undefined };
 }
-
-// A step that meets a new field returns other columns, and the file begins again with them.
-const fetchSheet = (topic, filter) => async (api, tell) => {
-  let parts = [],
-    events = 0,
-    bytes = 0,
-    known = {},
-    cursor = '';
-  for (;;) {
-    const step = await api(`topics/${encodeURIComponent(topic)}/csv`, { ...filter, ...known, cursor });
-    const grown = parts.length > 0 && step.header !== parts[0];
-    const { columns, other, device_time, uncertain } = step;
-    known = { columns, other, device_time, uncertain, until: known.until ?? step.end };
-    if (grown) [parts, events, bytes, cursor] = [[], 0, 0, ''];
-    if (grown) continue;
-    parts.push(...(parts.length ? [] : [step.header]), step.csv);
-    cursor = step.next;
-    if (!cursor) return parts;
-    bytes += step.csv.length;
-    if (bytes > downloadBytesMax)
-      throw new Error('This is too much for a browser. Choose a shorter period, or run: edgelog consume --csv');
-    events += step.events;
-    tell(`${plural(events, 'event')} so far${step.scanned ? `, ${count(step.remaining)} to scan` : ''}`);
-  }
-};
 
 function fieldColumn(name, messages) {
   const cell = ({ fields }) => {
@@ -113,6 +95,7 @@ function columnsOf({ messages, device }) {
       },
       device && messages.some((m) => m.key !== device) && { name: 'Part', cell: (m) => m.key?.slice(device.length + 1) },
       !device && { name: 'Device', narrow: 'wide', cell: (m) => (m.key?.includes('/') ? deviceCell(m.key) : m.key) },
+      messages.some(reasonOf) && { name: 'Rejected because', narrow: 'wide', cell: reasonOf },
       ...names.slice(0, columnsMax).map((name) => fieldColumn(name, messages)),
       messages.some((m) => !m.fields) && {
         name: 'Value',
@@ -181,6 +164,7 @@ export function render({ name: topic, entries: s, failure, device_topics = [] },
           change('topic'),
         ),
     ),
+    periodText(s.filter, s.began),
     h(
       'p',
       { class: 'pages' },
@@ -193,7 +177,11 @@ export function render({ name: topic, entries: s, failure, device_topics = [] },
       columns,
       rows: s.messages,
       key: (m) => m.id,
-      empty: !s.whole ? 'Nothing yet.' : none(`No matching events in ${s.missing?.length ? 'the rest of ' : ''}this period.`),
+      empty: !s.whole
+        ? 'Nothing yet.'
+        : none(
+            `No matching events in ${s.missing?.length ? 'the rest of ' : ''}this period.${s.device ? '' : keyHint(query.key)}`,
+          ),
     }),
     h('p', { class: 'pages' }, s.messages.length > 10 && turns(s, context)),
   );

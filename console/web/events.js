@@ -1,6 +1,9 @@
 // A topic's events: search and live tail. The console scans for a moment and returns a cursor; each load takes one such
 // step, until the page is full or the topic ends.
+import { downloadWithTimes } from './download.js';
+import { fetchSheet } from './event_sheet.js';
 import { missingNotes, withMissing } from './missing.js';
+import { fixedPeriod, periodText } from './period.js';
 import { none } from './sources.js';
 import { count, facts, field, fromLocal, h, link, plural, progress, size, status, time, zoneOffset } from './ui.js';
 
@@ -26,6 +29,23 @@ export function start(from = '') {
   throw new Error('From: expected an age (2h), a time (09:30, 2026-12-17 09:30) or an offset.');
 }
 
+function end(to = '') {
+  if (!to.trim()) return {};
+  try {
+    const { from_ms } = start(to);
+    if (from_ms !== undefined) return { to_ms: from_ms };
+  } catch {} // Its text is about the other field.
+  throw new Error('Until: expected an age (2h) or a time (09:30, 2026-12-17 09:30).');
+}
+
+// A key may end with a space, but one that was pasted with its neighbours is far more common.
+export const searchedKey = (typed) => typed?.trim();
+export const keyHint = (typed) =>
+  searchedKey(typed)
+    ? ' A key begins with its site, as in ams/hall, and upper and lower case differ. The text filter finds any part of a key.'
+    : '';
+export const reasonOf = (m) => m.headers['__connect.errors.exception.message'];
+
 async function searchOn(s, api) {
   const step = await api('messages', { ...s.filter, cursor: s.next, limit: page - s.messages.length });
   Object.assign(s, {
@@ -46,11 +66,19 @@ async function followOn(s, api) {
 
 export async function load({ name, query }, api) {
   const id = JSON.stringify([name, query]),
-    { key, text, partition, cursor, follow, from } = query;
+    { key, text, partition, cursor, follow, from, to } = query;
   if (search?.id !== id) {
     search = {
       id,
-      filter: { key, text, partition, by: 'timestamp', ...start(follow ? '' : from) },
+      filter: {
+        key: searchedKey(key),
+        text,
+        partition,
+        by: 'timestamp',
+        ...(!follow && { ...start(from), ...end(to) }),
+        ...(!follow && fixedPeriod(query)),
+      },
+      began: Date.now(),
       next: cursor,
       messages: [],
       scanned: 0,
@@ -107,7 +135,7 @@ function event(topic, m, redraw) {
     place = `${m.partition}:${m.offset}`,
     open = expanded === id,
     value = readable(content(m, 'value', '(tombstone)'));
-  const reason = m.headers['__connect.errors.exception.message'];
+  const reason = reasonOf(m);
   const onclick = () => {
     expanded = open ? '' : id;
     redraw();
@@ -212,7 +240,7 @@ export function render({ name, found, failure }, context) {
   } = context;
   const filter = (id, title, hint, also = {}) =>
     field(id, title, query[id], hint, (value) => set({ [id]: value, cursor: '', ...also }));
-  const toggle = () => set({ follow: query.follow ? '' : '1', from: '', cursor: '' });
+  const toggle = () => set({ follow: query.follow ? '' : '1', from: '', to: '', cursor: '' });
   return h(
     'div',
     {},
@@ -223,14 +251,23 @@ export function render({ name, found, failure }, context) {
       filter('text', 'Text', 'Search'),
       filter('partition', 'Partition', 'All'),
       filter('from', 'From time or offset', '2h, 09:30', { follow: '' }),
+      filter('to', 'Until', 'Now', { follow: '' }),
       h('button', { type: 'button', class: 'follow', 'aria-pressed': String(!!query.follow), onclick: toggle }, 'Follow'),
     ),
-    h('p', { class: 'pages' }, found && summary(found, context)),
+    h('div', {}, found && periodText(found.filter, found.began)),
+    h(
+      'p',
+      { class: 'pages' },
+      found && [
+        h('span', { class: 'steps' }, summary(found, context)),
+        downloadWithTimes(name, fetchSheet(name, found.filter), redraw),
+      ],
+    ),
     missingNotes(found?.missing),
     eventTable(
       name,
       found?.messages ?? [],
-      failure ?? (found.running || query.follow ? 'Nothing yet.' : none('No matching events.')),
+      failure ?? (found.running || query.follow ? 'Nothing yet.' : none(`No matching events.${keyHint(query.key)}`)),
       redraw,
     ),
   );

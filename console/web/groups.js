@@ -1,6 +1,8 @@
 // Consumer groups and their lag, in events and in time.
 import { historyChart } from './chart.js';
+import { withCode } from './faults.js';
 import { list, loader } from './list.js';
+import { rowsDownload } from './sheet.js';
 import { stateMark } from './sources.js';
 import { faultsOfFlow } from './topics.js';
 import { commands, count, duration, h, heading, label, link, links, plural, section, status, table, word } from './ui.js';
@@ -9,11 +11,28 @@ import { commands, count, duration, h, heading, label, link, links, plural, sect
 export async function load(route, api) {
   const data = await loader('-time_lag')(route, api),
     flow = await api('flow');
-  for (const g of data.groups ?? [data])
-    g.fault = flow.parts.find((part) => part.group === g.name && part.state === 'fault')?.reason;
+  const faults = new Map(
+    flow.parts.filter((part) => part.group && part.state === 'fault').map((part) => [part.group, part.reason]),
+  );
+  if (data.groups) await addFaulty(data, [...faults.keys()].slice(0, faultyMax), route.query, api);
+  for (const g of data.groups ?? [data]) g.fault = faults.get(g.name);
   return { ...data, flow };
 }
 
+// The console's filter "Problems" goes by the lag alone, and a dead service may have none.
+async function addFaulty(data, names, { show, text = '', cursor }, api) {
+  for (const name of names.filter((one) => one.toLowerCase().includes(text.toLowerCase()))) {
+    const g = data.groups.find((one) => one.name === name) ?? (await api(`groups/${encodeURIComponent(name)}`).catch(() => null));
+    if (!g || g.lag_ms > behindMs || g.expired > 0) continue;
+    data.counts.attention++;
+    if (show === 'attention' && !cursor) data.groups.unshift(g);
+  }
+}
+
+// A partition without a commit has no place from which to count.
+const lag = (g) => (g.uncommitted && g.lag !== null ? `At least ${count(g.lag)}` : count(g.lag));
+
+const faultyMax = 20;
 const behindMs = 300_000; // as for the filter "Problems" and the alert
 const trends = { growing: ['warning', 'Lag growing'], shrinking: ['ok', 'Catching up'], steady: ['ok', 'Stable'] };
 function state(g) {
@@ -27,7 +46,7 @@ const filters = { consumers: 'Groups', attention: 'Problems', empty: 'No consume
 const columns = [
   { id: 'name', name: 'Group', sort: true, narrow: 'main', cell: (g) => link('groups', g.name) },
   { name: 'State', narrow: 'side', cell: state },
-  { id: 'lag', name: 'Lag', num: true, sort: true, cell: (g) => count(g.lag) },
+  { id: 'lag', name: 'Lag', num: true, sort: true, cell: lag },
   { id: 'time_lag', name: 'Time lag', num: true, sort: true, cell: (g) => duration(g.lag_ms) },
   { id: 'members', name: 'Members', num: true, sort: true, cell: (g) => count(g.members) },
   { name: 'Topics', narrow: 'wide', cell: (g) => links('topics', g.topics) },
@@ -76,7 +95,7 @@ const details = (g, { redraw }) =>
     'div',
     {},
     heading('groups', 'Consumer groups', g.name),
-    h('p', { class: 'lead' }, state(g), g.fault && `: ${g.fault}`),
+    h('p', { class: 'lead' }, state(g), g.fault && [': ', withCode(g.fault)]),
     h('p', {}, g.assignor ? `Protocol: ${g.type}. Assignor: ${g.assignor}.` : `Protocol: ${g.type}.`),
     h(
       'div',
@@ -98,7 +117,11 @@ const details = (g, { redraw }) =>
         redraw,
       ),
     ),
-    section('Members', members(g.member_list)),
+    section(
+      'Members',
+      members(g.member_list),
+      rowsDownload(`members-${g.name}`, `groups/${encodeURIComponent(g.name)}`, (all) => all.member_list, redraw),
+    ),
     section('Partitions', partitions(g.partition_list)),
     commands(`edgelog group describe ${word(g.name)}`, `edgelog group seek ${word(g.name)} --to 2h --dry-run`),
   );

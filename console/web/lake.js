@@ -1,6 +1,7 @@
 // The lake: how current its tables are, which sites still owe events, and how an analyst begins.
 import { withCode } from './faults.js';
 import { state } from './jobs.js';
+import { rowsDownload } from './sheet.js';
 import { none, stateMark } from './sources.js';
 import { ago, count, h, link, plural, section, size, status, table, time } from './ui.js';
 
@@ -97,7 +98,9 @@ const advice = () => [
   h('code', {}, 'sudo edgelog setup HOST --lake doors,climate'),
 ];
 
-export const render = (data, { now }) =>
+const tableRows = ({ lakes }) => lakes.flatMap((lake) => lake.tables.map((row) => ({ lake: lake.name, ...row })));
+
+export const render = (data, { now, redraw }) =>
   h(
     'div',
     {},
@@ -109,5 +112,6 @@ export const render = (data, { now }) =>
       start(lake, data),
       sites(lake),
     ]),
+    data.lakes.length > 0 && rowsDownload('lake', 'lake', tableRows, redraw),
     data.silent_workers.map((worker) => h('p', { class: 'pages' }, status('warning', `No status from ${worker}`))),
   );

@@ -3,7 +3,7 @@ import { get } from './api.js';
 import { doorBar } from './door_bar.js';
 import { downloadWithTimes } from './download.js';
 import { withMissing } from './missing.js';
-import { periodOf, periodParts, periodTools, touchesNight, usualNight } from './period.js';
+import { periodId, periodOf, periodParts, periodText, periodTools, touchesNight, usualNight } from './period.js';
 import { none } from './sources.js';
 import { choices, count, field, h, link, menu, plural, status, time, timeNote, zoneName } from './ui.js';
 
@@ -47,22 +47,22 @@ function filterOf(query, key) {
 }
 
 // A refresh leaves the last whole answer on the page until it has a new one. A costly logbook is refreshed less often.
-async function readOn(b, api) {
-  if (!b.cursor) b.began = Date.now();
-  const wanted = { ...b.filter, skip: b.skip, limit: page, cursor: b.cursor };
+async function readOn(b, api, filter) {
+  if (!b.cursor) Object.assign(b, { began: Date.now(), wanted: filter });
+  const wanted = { ...b.wanted, skip: b.skip, limit: page, cursor: b.cursor };
   const step = await api(`logbook/${encodeURIComponent(b.site)}`, wanted);
-  if (!step.next || !b.answer || b.answer.next) b.answer = step;
+  if (!step.next || !b.answer || b.answer.next) Object.assign(b, { answer: step, filter: b.wanted, read_ms: b.began });
   const due = step.next ? 0 : Date.now() + Math.max(refreshMs, 100 * (Date.now() - b.began));
   Object.assign(b, { cursor: step.next, due, failure: '' });
 }
 
 // With `key`, it reads only that door.
 export async function load(query, api, site, key) {
-  const id = JSON.stringify([site, key, query, zoneName()]);
+  const id = JSON.stringify([site, key, periodId(query), zoneName()]);
   if (book?.id !== id) book = { id, site, filter: filterOf(query, key), skip: Number(query.skip) || 0, due: 0 };
   const b = book;
   try {
-    if (Date.now() >= b.due) await readOn(b, api);
+    if (Date.now() >= b.due) await readOn(b, api, filterOf(query, key));
     return { book: b, again_ms: b.cursor ? 0 : undefined };
   } catch (error) {
     if (error.status === 401) throw error;
@@ -187,7 +187,11 @@ function emptyText({ answer, filter, failure }) {
 const button = (name, onclick) => h('button', { type: 'button', class: 'quiet', onclick }, name);
 
 function turns({ skip, answer }, { set }) {
-  const turn = (name, to) => button(name, () => set({ skip: Math.max(0, to) || '' }, { push: true }));
+  const turn = (name, to) =>
+    button(name, () => {
+      set({ skip: Math.max(0, to) || '' }, { push: true });
+      scrollTo(0, 0);
+    });
   return [skip > 0 && turn('Newer', skip - page), skip + page < answer.matching && turn('Older', skip + page)];
 }
 
@@ -233,6 +237,7 @@ export function render({ book: b }, context) {
     'div',
     { class: 'logbook' },
     tools(b, context),
+    periodText(filter, b.read_ms),
     h(
       'ul',
       { class: 'troubles' },

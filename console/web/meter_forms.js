@@ -1,7 +1,9 @@
 // The forms in which a caretaker gives a meter its place in a total, and records its replacement.
 import * as acts from './acts.js';
+import { get } from './api.js';
 import { expire } from './background.js';
-import { fromLocal, h, label, zoneOffset } from './ui.js';
+import { amount, titleOf } from './bars.js';
+import { fromLocal, h, label, time, zoneOffset } from './ui.js';
 
 /** @typedef {{key: string, topic: string, field: string}} MeterId */
 /**
@@ -10,6 +12,9 @@ import { fromLocal, h, label, zoneOffset } from './ui.js';
  */
 /** @typedef {{reload: (options?: {quietly: boolean}) => void}} Context */
 /** @typedef {Record<string, string>} Values */
+/** @typedef {{replaced_ms: number, old_last?: number, new_first?: number}} Replacement */
+/** @typedef {{used: number | null, in_doubt: boolean}} Amount */
+/** @typedef {{replaced_ms: number, months: {label: string, before: Amount, after: Amount}[]}} Trial */
 
 /** @type {(meter: MeterId) => string} */
 export const idOf = ({ key, topic, field }) => `${field} ${topic} ${key}`;
@@ -37,6 +42,9 @@ function markButton(text, form, context) {
   return acts.button(text, form, { ...context, reload });
 }
 
+/** @type {(all: Meter[]) => Meter[][]} */
+const subsets = ([first, ...rest]) => (first ? subsets(rest).flatMap((some) => [[first, ...some], some]) : [[]]);
+
 /**
  * The possible answers to the question how a meter relates to the total's others, each with those that it replaces.
  * @type {(meter: Meter, others: Meter[], site: string) => {text: string, replaced: Meter[]}[]}
@@ -45,11 +53,11 @@ function relations(meter, others, site) {
   /** @type {(some: Meter[]) => {text: string, replaced: Meter[]}} */
   const same = (some) => ({ text: `The same as ${some.map((one) => nameOf(one, site)).join(' + ')}`, replaced: some });
   const present = others.filter((one) => replaces(meter, one));
-  const groups = [others.length > 1 ? others : [], present.length > 1 && present.length < others.length ? present : []];
+  const groups = others.length <= 5 ? subsets(others).toSorted((a, b) => b.length - a.length) : [others, present];
   return [
     { text: 'Something else: all of them count', replaced: [] },
     ...others.map((one) => same([one])),
-    ...groups.filter((some) => some.length).map(same),
+    ...groups.filter((some, i) => some.length > 1 && (i === 0 || some.length < others.length)).map(same),
   ];
 }
 
@@ -71,14 +79,17 @@ function totalForm(site, meter, known) {
     const hint = h('p', { class: 'muted' }, 'Of two meters that measure the same, the newer takes over from its start.');
     question.replaceChildren(...(others.length ? [menu, hint] : []));
   };
-  const medium = isVolume(meter) ? meter.medium || meter.topic : '';
+  const own = isVolume(meter) ? meter.medium || meter.topic : '';
+  // The topic `energy` does not say what flows through the meter.
+  const medium = own === 'energy' && !meter.makes_total ? '' : own;
   const media = [...new Set([medium, 'gas', 'water', ...members.map((one) => one.medium ?? '')])];
   const mediumMenu = acts.select(
     'Total',
     'medium',
-    media.map((one) => [one, label(one)]),
+    media.map((one) => [one, label(one) || 'Choose']),
     medium,
   );
+  mediumMenu.querySelector('select')?.setAttribute('required', '');
   mediumMenu.addEventListener('change', () => askAbout(mediumMenu.querySelector('select')?.value ?? ''));
   askAbout(medium);
   return {
@@ -122,18 +133,50 @@ export function totalButtons(site, meter, known, context) {
 /** @type {(meter: MeterId) => number} */
 export const perUnit = (meter) => (isVolume(meter) ? 1 : 1000);
 
+/** @type {(trial: Trial, typed_ms: number, unit: string) => HTMLElement} */
+function trialText({ replaced_ms, months }, typed_ms, unit) {
+  /** @param {Amount} one */
+  const figure = ({ used, in_doubt }) => `${amount(used, unit)}${in_doubt ? ' (in doubt)' : ''}`;
+  return h(
+    'div',
+    {},
+    replaced_ms !== typed_ms && h('p', {}, `The readings jump at ${time.date(replaced_ms)}, so it is recorded there.`),
+    months.map((month) =>
+      h('p', {}, `${titleOf(month.label)} changes from ${figure(month.before)} to `, h('b', {}, figure(month.after)), '.'),
+    ),
+    !months.length && h('p', {}, 'No month changes.'),
+  );
+}
+
 /**
- * `at_ms` is the time of a step that looks like a replacement.
- * @type {(site: string, meter: MeterId, unit: string, context: Context, at_ms?: number) => HTMLElement}
+ * `proposed` has the time of a step that looks like a replacement. With `isStored`, it is the replacement to correct.
+ * @type {(site: string, meter: MeterId, unit: string, proposed?: Replacement, isStored?: boolean) => object}
  */
-export function replaceButton(site, meter, unit, context, at_ms) {
-  const suggested = at_ms === undefined ? '' : new Date(at_ms - zoneOffset(at_ms)).toISOString().slice(0, 16);
-  /** @type {(title: string, name: string) => HTMLElement} */
-  const reading = (title, name) => acts.input(`${title}, in ${unit}`, { name, type: 'number', step: 'any', min: 0 });
+function replacementForm(site, meter, unit, proposed, isStored) {
+  const at_ms = proposed?.replaced_ms,
+    suggested = at_ms === undefined ? '' : new Date(at_ms - zoneOffset(at_ms)).toISOString().slice(0, 16);
+  /** @type {(value: number | undefined, factor: number) => number | undefined} */
+  const scaled = (value, factor) => (value === undefined ? undefined : Number((value * factor).toPrecision(15)));
+  /** @type {(title: string, name: 'old_last' | 'new_first') => HTMLElement} */
+  const reading = (title, name) =>
+    acts.input(`${title}, in ${unit}`, {
+      name,
+      type: 'number',
+      step: 'any',
+      min: 0,
+      value: scaled(proposed?.[name], 1 / perUnit(meter)),
+    });
   /** @param {string} typed */
-  const stored = (typed) => (typed === '' ? undefined : Number((Number(typed) * perUnit(meter)).toPrecision(15)));
-  const form = () => ({
-    title: `Record a replacement of ${nameOf(meter, site)}`,
+  const stored = (typed) => scaled(typed === '' ? undefined : Number(typed), perUnit(meter));
+  /** @param {Values} values */
+  const entryOf = ({ at, old_last, new_first }) => ({
+    replaced_ms: at === suggested ? Number(at_ms) : fromLocal(Date.parse(`${at}Z`)),
+    old_last: stored(old_last),
+    new_first: stored(new_first),
+    instead_of_ms: isStored ? at_ms : undefined,
+  });
+  return {
+    title: `${isStored ? 'Change the' : 'Record a'} replacement of ${nameOf(meter, site)}`,
     confirm: 'Save',
     text: 'With both readings, the figures are exact. A reading that you leave empty keeps its bar in doubt.',
     fields: [
@@ -142,20 +185,26 @@ export function replaceButton(site, meter, unit, context, at_ms) {
       reading('First reading of the new meter', 'new_first'),
     ],
     /** @param {Values} values */
-    act: ({ at, old_last, new_first }) => [
-      'meter',
-      {
-        site,
-        ...bare(meter),
-        set: true,
-        replaced_ms: at === suggested ? at_ms : fromLocal(Date.parse(`${at}Z`)),
-        old_last: stored(old_last),
-        new_first: stored(new_first),
-      },
-    ],
-  });
-  return markButton(at_ms === undefined ? 'Record a replacement' : 'It was replaced', form, context);
+    preview: async (values) => {
+      const entry = entryOf(values),
+        asked = { meter: meter.key, topic: meter.topic, quantity: meter.field, by: 'hour', ...entry };
+      return trialText((await get(`use/${encodeURIComponent(site)}`, asked)).trial, entry.replaced_ms, unit);
+    },
+    /** @param {Values} values */
+    act: (values) => ['meter', { site, ...bare(meter), set: true, ...entryOf(values) }],
+  };
 }
+
+/**
+ * `at_ms` is the time of a step that looks like a replacement.
+ * @type {(text: string, site: string, meter: MeterId, unit: string, context: Context, at_ms?: number) => HTMLElement}
+ */
+export const replaceButton = (text, site, meter, unit, context, at_ms) =>
+  markButton(text, () => replacementForm(site, meter, unit, at_ms === undefined ? undefined : { replaced_ms: at_ms }), context);
+
+/** @type {(site: string, meter: MeterId, unit: string, stored: Replacement, context: Context) => HTMLElement} */
+export const correctButton = (site, meter, unit, stored, context) =>
+  markButton('Change', () => replacementForm(site, meter, unit, stored, true), context);
 
 /** @type {(site: string, meter: MeterId, replaced_ms: number, context: Context) => HTMLElement} */
 export const unreplaceButton = (site, meter, replaced_ms, context) =>

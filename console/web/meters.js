@@ -3,6 +3,7 @@ import { follow } from './background.js';
 import { amount, titleOf } from './bars.js';
 import { download } from './download.js';
 import { idOf, nameOf } from './meter_forms.js';
+import { listDownload } from './sheet.js';
 import { h, label, link, section, status } from './ui.js';
 import { deviceTitle } from './values.js';
 
@@ -104,6 +105,28 @@ export const rankingDownload = ({ cursor: _, ...query }, title, redraw) =>
     redraw,
   );
 
+function withUse({ totals, has_total: _, read_ms: __, ...site }) {
+  const cells = totals.flatMap(({ last_month, unit, ...one }) => [
+    [`${totalName(one)} in ${unit}`, last_month.used],
+    [`${totalName(one)} remark`, last_month.in_doubt ? doubtName(last_month) : ''],
+  ]);
+  return { ...site, ...Object.fromEntries(cells) };
+}
+
+// The list of sites with the column of use. A page is asked for until the console has read all of its sites.
+export const sitesDownload = (query, redraw) =>
+  listDownload(
+    'sites',
+    async (api, page) => {
+      for (;;) {
+        const { sites, next, remaining } = await api('use', { ...query, ...page });
+        if (!sites.some((site) => site.has_total && site.read_ms === null) || !remaining)
+          return { rows: sites.map(withUse), next };
+      }
+    },
+    redraw,
+  );
+
 // The list of sites as a ranking: each has a bar beside its figure. `most` is that of all its pages.
 export function shareColumn(most) {
   const energy = (row) => row.totals.find((total) => total.field === 'energy_wh')?.last_month.used ?? 0;
@@ -153,7 +176,7 @@ export function render(site, devices, { redraw }) {
   const known = knownMeters(site, redraw),
     archived = archivedMeters(site, redraw),
     named = (m) => {
-      const d = devices.find((one) => isOf(one, m));
+      const [d] = devices.filter((one) => isOf(one, m)).sort((a, b) => b.key.length - a.key.length);
       return d ? { ...m, name: partName(d, m) } : m;
     };
   const inLake = (archived.answer?.meters ?? [])

@@ -1,5 +1,5 @@
 // The period of a table or a logbook. Days are those of the page's time zone, and both chosen days are included.
-import { fromLocal, h, menu, status, zoneOffset } from './ui.js';
+import { fromLocal, h, menu, status, time, zoneOffset } from './ui.js';
 
 const dayMs = 864e5,
   minuteMs = 60_000;
@@ -28,9 +28,12 @@ const nights = (first, last, { dusk, dawn }) => ({
   from_ms: moment(first, 0, dusk),
   to_ms: moment(last, dawn <= dusk ? 1 : 0, dawn),
 });
-const lastDusk = ({ dusk }) => dayOf(Date.now(), moment(dayOf(Date.now()), 0, dusk) <= Date.now() ? 0 : -1);
-
-// The newest that has begun.
+// Last night is the last one that has ended, or the present one after midnight.
+function lastDusk(hours) {
+  const now = Date.now(),
+    { from_ms, to_ms } = nights(dayOf(now), dayOf(now), hours);
+  return dayOf(now, to_ms <= now || (hours.dusk < '12:00' && hours.dusk < hours.dawn && from_ms <= now) ? 0 : -1);
+}
 export const lastNight = (hours = usualNight) => nights(lastDusk(hours), lastDusk(hours), hours);
 
 // Whether a time has a part in any night.
@@ -39,8 +42,23 @@ export function touchesNight({ from_ms, to_ms }, hours) {
   return [-1, 0, 1].map(nightOf).some((night) => night.from_ms < to_ms && from_ms < night.to_ms);
 }
 
+// The two instants that a link carries. They count before any word beside them.
+export const fixedPeriod = ({ from_ms, to_ms }) =>
+  /^\d{1,15}$/.test(from_ms) && /^\d{1,15}$/.test(to_ms) ? { from_ms: Number(from_ms), to_ms: Number(to_ms) } : undefined;
+
+// What a word such as "yesterday" means now. Nothing for any other kind of period.
+export function namedPeriod({ from_ms: _, to_ms: __, ...query }) {
+  if (query.from === 'night') return lastNight();
+  const isNamed = ['today', 'last_night', 'yesterday'].includes(query.period) || (query.period === 'night' && !query.night);
+  return isNamed ? { to_ms: moment(dayOf(Date.now()), 1), ...periodOf(query) } : undefined;
+}
+
+// It changes when the clock gives the address another meaning, so that an open page reads the new period.
+export const periodId = (query) => JSON.stringify([query, fixedPeriod(query) ?? namedPeriod(query)]);
+
 // For the question about nights, days stand for their nights, so that none is cut off at midnight.
 export function periodOf(query) {
+  if (fixedPeriod(query)) return fixedPeriod(query);
   const { period = '7', since, until, night, show, ...hours } = { ...usualNight, ...query };
   const now = Date.now(),
     days = (first, last) =>
@@ -51,6 +69,24 @@ export function periodOf(query) {
   if (period === 'today') return { from_ms: moment(dayOf(now), 0) };
   if (period === 'yesterday') return days(dayOf(now, -1), dayOf(now, -1));
   return { from_ms: Number(period) > 0 ? Math.max(0, Math.round(now - (now % minuteMs) - period * dayMs)) : '' };
+}
+
+// The instants of what a page shows, as a link that will show the same.
+export function periodText({ from_ms, to_ms }, now = Date.now()) {
+  if (!from_ms && !to_ms) return '';
+  const [path, query] = location.hash.split('?'),
+    fixed = new URLSearchParams(query);
+  fixed.set('from_ms', from_ms || 0);
+  fixed.set('to_ms', to_ms || now);
+  const text = `${from_ms ? time.date(from_ms) : 'Everything'} to ${time.date(to_ms || now)}`;
+  return h('p', { class: 'instants' }, h('a', { href: `${path}?${fixed}`, title: 'A link to this period' }, text));
+}
+
+// A link's word no longer names its instants once the clock has moved on.
+export function periodMenu(id, options, chosen, query, change) {
+  const [fixed, named] = [fixedPeriod(query), namedPeriod(query)],
+    isFixed = fixed && (fixed.from_ms !== named?.from_ms || fixed.to_ms !== named?.to_ms);
+  return menu(id, 'Period', isFixed ? [['', 'As in the link'], ...options] : options, isFixed ? '' : chosen, change(id));
 }
 
 // `change(id)` returns the function that puts a new value into the address.
@@ -71,12 +107,12 @@ const dayPickers = (query, change) => [
 
 // A chart's period is `from` in the address: one of `ages`, or `dates`.
 export const chartTools = (ages, from, query, change) => [
-  menu(
+  periodMenu(
     'from',
-    'Period',
     [...ages, ...(from === 'dates' || ages.some(([id]) => id === from) ? [] : [[from, from]]), ['dates', 'Choose days']],
     from,
-    change('from'),
+    query,
+    change,
   ),
   from === 'dates' && dayPickers(query, change),
 ];
@@ -89,12 +125,12 @@ export function periodTools(query, change) {
   const hours = { ...usualNight, ...query },
     ofNights = query.show === 'night';
   return [
-    menu(
+    periodMenu(
       'period',
-      'Period',
       periods.filter(([id]) => !ofNights || id !== 'today'),
       ofNights && query.period === 'today' ? 'last_night' : (query.period ?? '7'),
-      change('period'),
+      query,
+      change,
     ),
     query.period === 'dates' && dayPickers(query, change),
     query.period === 'night' && picker('date', 'night', 'The night that begins on', query.night ?? lastDusk(hours), change),
@@ -105,6 +141,11 @@ export function periodTools(query, change) {
   ];
 }
 
+// The members of an address that choose a period. A change of one ends a link's instants.
+export const periodChoices = ['period', 'from', 'to', 'since', 'until', 'night', 'dusk', 'dawn'];
+
 // What a link must carry to show the same time.
 export const periodParts = (query) =>
-  Object.entries(query).filter(([name]) => ['period', 'since', 'until', 'night', 'dusk', 'dawn', 'tz'].includes(name));
+  Object.entries({ ...query, ...(fixedPeriod(query) ?? namedPeriod(query)) }).filter(([name]) =>
+    [...periodChoices, 'tz', 'from_ms', 'to_ms'].includes(name),
+  );

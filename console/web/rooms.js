@@ -1,12 +1,11 @@
-// A building's temperatures as a table. Rooms that are well below their setpoint stand first, and raise no alarm.
+// A building's temperatures as a table. The console decides what each is. Cold rooms stand first, and raise no alarm.
 import { alarming, alarmMark, deviceState, valueAge } from './devices.js';
 import { listDownload } from './sheet.js';
 import { ago, h, link, plural, section, status, table, tenths } from './ui.js';
 import { deviceTitle, isMinor, presentValues, shown } from './values.js';
 
-const coldDegrees = 2,
-  fridgeDegrees = 8,
-  tilesMax = 4;
+const tilesMax = 4,
+  freshMs = 36e5;
 const climate = [
   'temperature_c',
   'setpoint_c',
@@ -31,41 +30,64 @@ export const beside = (d, temperature, field) =>
   d.values.find((v) => v.field === field && v.key === temperature.key) ??
   (numbers(d, 'temperature_c').length === 1 ? d.values.find((v) => v.field === field) : undefined);
 
-const heats = (d, v) => !/^(off|cool|dry|fan)/i.test(beside(d, v, 'mode')?.text ?? '');
+export const byText = (a, b) => a.localeCompare(b, undefined, { numeric: true });
 
-// A sensor goes by the lowest setpoint of its room. A fridge there is far colder than the room's other thermometers.
-function roomSetpoint(d, temperature, room) {
-  const warmest = Math.max(...room.flatMap((other) => numbers(other, 'temperature_c')).map((v) => v.value));
-  if (!d.room || temperature.value <= 0 || warmest - temperature.value > fridgeDegrees) return undefined;
-  return room
-    .flatMap((other) => numbers(other, 'setpoint_c').filter((v) => heats(other, v)))
-    .sort((a, b) => a.value - b.value)[0];
+// The latest values that make one of the console's temperatures, each with its `device`.
+export const sensorsOf = ({ sensors }, devices) =>
+  sensors.map(({ device: key, name }) => {
+    const device = devices.find((d) => d.key === key);
+    return { ...device.values.find((v) => v.name === name), device };
+  });
+
+const sensorTitle = ({ device: d, key }) =>
+  deviceTitle(d) + (numbers(d, 'temperature_c').length > 1 ? key.slice(d.key.length) : '');
+const sensorLink = (v, text) => link('devices', v.device.key, text, { tab: 'chart', field: v.name });
+const marked = (v, text) => (alarming(v.device, v) ? alarmMark(v.device, v, text) : text);
+
+function rowOf(temperature, devices) {
+  const sensors = sensorsOf(temperature, devices),
+    { room, is_room, temperature_c, setpoint_c } = temperature;
+  const difference = setpoint_c === undefined ? undefined : Number((temperature_c - setpoint_c).toFixed(1));
+  return {
+    ...temperature,
+    sensors,
+    difference,
+    title: is_room ? room : [sensorTitle(sensors[0]), room].filter(Boolean).join(', '),
+  };
 }
 
-function rowOf(d, temperature, room) {
-  const part = numbers(d, 'temperature_c').length > 1 ? temperature.key.slice(d.key.length) : '';
-  const setpoint = beside(d, temperature, 'setpoint_c') ?? roomSetpoint(d, temperature, room);
-  const difference = typeof setpoint?.value === 'number' ? Number((temperature.value - setpoint.value).toFixed(1)) : undefined;
-  const cold = heats(d, temperature) && difference <= -coldDegrees;
-  return { d, temperature, setpoint, difference, cold, title: deviceTitle(d) + part };
+const figure = (id, name, cell) => ({ id, name, num: true, sort: true, of: (row) => row[id], cell });
+
+// Of several sensors with this value, the highest stands for the room.
+function measured(id, name) {
+  const reading = ({ sensors }) =>
+    sensors
+      .flatMap((v) => (beside(v.device, v, id) ? [{ ...beside(v.device, v, id), device: v.device }] : []))
+      .sort((a, b) => alarming(b.device, b) - alarming(a.device, a) || b.value - a.value)[0];
+  const cell = (row, v = reading(row)) => v && marked(v, shown(id, v.value, v.text).slice(0, 40));
+  return { ...figure(id, name, cell), narrow: 'hide', of: (row) => reading(row)?.value };
 }
 
-function measured(id, name, narrow) {
-  const reading = (row) => (id === 'setpoint_c' ? row.setpoint : beside(row.d, row.temperature, id));
-  const text = (v) =>
-    id.endsWith('_c') && typeof v.value === 'number' ? degrees(v.value) : shown(id, v.value, v.text).slice(0, 40);
-  const cell = (row, v = reading(row)) => v && (alarming(row.d, v) ? alarmMark(row.d, v, text(v)) : text(v));
-  return { id, name, narrow, num: true, sort: true, ascending: id === 'temperature_c', of: (row) => reading(row)?.value, cell };
-}
-
-const nameOf = (row) => `${row.d.room} ${row.title}`.trim();
-const byName = (a, b) => nameOf(a).localeCompare(nameOf(b), undefined, { numeric: true });
-const nameCell = ({ d, title, temperature }) => [
-  link('devices', d.key, d.room || title, { tab: 'chart', field: temperature.name }),
-  d.room && h('span', { class: 'muted' }, ` ${title}`),
-  h('span', { class: 'muted' }, valueAge(d, temperature, Date.now())),
-  (!['ok', 'learning'].includes(d.state) || d.mutes.length > 0) && [' ', deviceState(d)],
+const nameOf = (row) => `${row.room} ${row.is_room ? '' : row.title}`.trim();
+const byName = (a, b) => byText(nameOf(a), nameOf(b));
+const sensorState = (v) => [
+  h('span', { class: 'muted' }, valueAge(v.device, v, Date.now())),
+  (!['ok', 'learning'].includes(v.device.state) || v.device.mutes.length > 0) && [' ', deviceState(v.device)],
 ];
+
+// A room with several sensors opens the chart of their mean.
+const rowLink = ({ room, sensors }, text) =>
+  sensors.length === 1
+    ? sensorLink(sensors[0], text)
+    : link('sites', sensors[0].device.site, text, { value: 'temperature_c', compare: `room:${room}` });
+
+function nameCell(row) {
+  const [first, second] = row.sensors;
+  if (!second)
+    return [rowLink(row, row.title), row.is_room && h('span', { class: 'muted' }, ` ${sensorTitle(first)}`), sensorState(first)];
+  const part = (v, i) => [i > 0 && ', ', sensorLink(v, sensorTitle(v)), ' ', marked(v, degrees(v.value)), sensorState(v)];
+  return [rowLink(row, row.title), h('div', { class: 'muted sensors' }, 'Mean of ', row.sensors.map(part))];
+}
 const differenceCell = ({ cold, difference }) =>
   difference !== undefined &&
   (cold
@@ -74,8 +96,13 @@ const differenceCell = ({ cold, difference }) =>
 
 const columns = (now) => [
   { id: 'name', name: 'Room', sort: true, of: nameOf, cell: nameCell },
-  measured('temperature_c', 'Now'),
-  measured('setpoint_c', 'Setpoint'),
+  {
+    ...figure('temperature_c', 'Now', ({ sensors, temperature_c: c }) =>
+      sensors.length > 1 ? degrees(c) : marked(sensors[0], degrees(c)),
+    ),
+    ascending: true,
+  },
+  figure('setpoint_c', 'Setpoint', ({ setpoint_c }) => setpoint_c !== undefined && degrees(setpoint_c)),
   {
     id: 'difference',
     name: 'Difference',
@@ -85,17 +112,17 @@ const columns = (now) => [
     of: (row) => row.difference,
     cell: differenceCell,
   },
-  measured('valve_percent', 'Valve', 'hide'),
-  measured('humidity_percent', 'Humidity', 'hide'),
-  measured('co2_ppm', 'CO₂', 'hide'),
+  measured('valve_percent', 'Valve'),
+  measured('humidity_percent', 'Humidity'),
+  measured('co2_ppm', 'CO₂'),
   {
     id: 'seen',
     name: 'Measured',
     num: true,
     sort: true,
     narrow: 'hide',
-    of: (row) => row.temperature.event_ms,
-    cell: (row) => ago(row.temperature.event_ms, now),
+    of: (row) => row.event_ms,
+    cell: (row) => ago(row.event_ms, now),
   },
 ];
 
@@ -107,27 +134,24 @@ function order(column, sign) {
   return (a, b) => lacks(a) - lacks(b) || sign * (column.of(a) - column.of(b)) || 0;
 }
 
-function rowsOf(devices) {
-  const rooms = Map.groupBy(devices, (d) => d.room || d);
-  return devices.flatMap((d) => numbers(d, 'temperature_c').map((v) => rowOf(d, v, rooms.get(d.room || d)))).sort(byName);
-}
+const rowsOf = ({ devices, temperatures = [] }) => temperatures.map((one) => rowOf(one, devices)).sort(byName);
 
-// For the top of the page: on a phone, the table is some screens further down. A room shows its coldest reading.
-export function coldRooms(devices) {
-  const rows = rowsOf(devices)
+// For the top of the page: on a phone, the table is some screens further down.
+export function coldRooms(listed, now) {
+  const cold = rowsOf(listed)
     .filter((row) => row.cold)
     .sort(order());
-  const cold = [...Map.groupBy(rows, (row) => row.d.room || row).values()].map(([coldest]) => coldest);
-  const tile = ({ d, title, temperature, difference }) =>
+  const tile = (row) =>
     h(
       'li',
       {},
-      link('devices', d.key, [h('span', { class: 'muted' }, d.room || title), degrees(temperature.value)], {
-        tab: 'chart',
-        field: temperature.name,
-      }),
-      status('warning', `${degrees(-difference)} below setpoint`),
-      !['ok', 'learning'].includes(d.state) && deviceState(d),
+      rowLink(row, [
+        h('span', { class: 'muted' }, row.title, now - row.event_ms > freshMs && [', ', ago(row.event_ms, now)]),
+        degrees(row.temperature_c),
+      ]),
+      status('warning', `${degrees(-row.difference)} below setpoint`),
+      row.sensors.length > 1 && h('span', { class: 'muted' }, `Mean of ${row.sensors.map(sensorTitle).join(', ')}`),
+      row.sensors.every((v) => !['ok', 'learning'].includes(v.device.state)) && deviceState(row.sensors[0].device),
     );
   const tiles = (some) => h('div', { class: 'totals' }, h('ul', { class: 'readings large' }, some.map(tile)));
   return (
@@ -141,23 +165,27 @@ export function coldRooms(devices) {
 }
 
 const sheetRow = (row, used) => ({
-  room: row.d.room,
-  device: row.title,
-  key: row.temperature.key,
+  room: row.room,
+  device: row.sensors.map(sensorTitle),
+  key: row.sensors.map((v) => v.key),
   ...Object.fromEntries(used.slice(1).map(({ id, of }) => [id === 'seen' ? 'measured_ms' : id, of(row)])),
 });
 
-export function render(site, devices, now, { route: { query }, set, redraw }) {
-  const rows = rowsOf(devices);
+export function render(site, listed, now, { route: { query }, set, redraw }) {
+  const rows = rowsOf(listed);
   if (!rows.length) return false;
   const used = columns(now).filter((column) => rows.some((row) => column.of(row) !== undefined)),
     sort = query.rooms ?? '';
-  rows.sort(
-    order(
-      used.find((column) => column.id === sort.replace('-', '')),
-      sort.startsWith('-') ? -1 : 1,
-    ),
+  const chosen = order(
+    used.find((column) => column.id === sort.replace('-', '')),
+    sort.startsWith('-') ? -1 : 1,
   );
+  rows.sort(chosen);
+  // The file has a request of its own, so that the audit trail has it.
+  const readRows = async (api) => {
+    const fresh = rowsOf(await api('devices', { site, sort: '-urgency', values: 1, limit: 500 }));
+    return { rows: fresh.sort(chosen).map((row) => sheetRow(row, used)), next: null };
+  };
   return h(
     'div',
     { class: 'dense temperatures' },
@@ -166,13 +194,9 @@ export function render(site, devices, now, { route: { query }, set, redraw }) {
       columns: used.map((column, i) => (i < 4 ? { ...column, narrow: undefined } : column)),
       rows,
       sort,
-      key: (row) => row.temperature.key,
+      key: (row) => row.sensors[0].key,
       onsort: (rooms) => set({ rooms }),
     }),
-    h(
-      'p',
-      { class: 'pages' },
-      listDownload(`rooms-${site}`, async () => ({ rows: rows.map((row) => sheetRow(row, used)), next: null }), redraw),
-    ),
+    h('p', { class: 'pages' }, listDownload(`rooms-${site}`, readRows, redraw)),
   );
 }

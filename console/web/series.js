@@ -4,7 +4,7 @@ import { chart, stateChart } from './chart.js';
 import { start } from './events.js';
 import { missingNotes } from './missing.js';
 import { deviceName } from './names.js';
-import { chartTools, chosenDays, lastNight } from './period.js';
+import { chartTools, chosenDays, fixedPeriod, lastNight, periodId, periodText } from './period.js';
 import { none } from './sources.js';
 import { heldPoints, limitsOf, newTrack, readStep } from './tracks.js';
 import { field, h, link, menu, number, plural, progress, suggesting } from './ui.js';
@@ -26,6 +26,7 @@ addEventListener('hashchange', () => (series = null));
 
 // "All" names no offset, which a viewer may not do.
 export function chartPeriod(from, query) {
+  if (fixedPeriod(query)) return fixedPeriod(query);
   if (from === 'night') return lastNight();
   return from === '0' ? {} : from === 'dates' ? chosenDays(query) : start(from);
 }
@@ -39,7 +40,7 @@ async function findDevice(s) {
 
 // With `device`, the chart stays with that key. `latest` and `setpoint` are among the device's latest values.
 export async function load({ name, query }, api, device, { latest, setpoint } = {}) {
-  const id = JSON.stringify([name, query, device]),
+  const id = JSON.stringify([name, periodId(query), device]),
     period = chartPeriod(query.from ?? '1d', query),
     ask = (wanted) => api('series', wanted);
   if (series?.id !== id) {
@@ -66,6 +67,10 @@ const describer =
       .replace('  ', ' ')
       .trim();
 
+// Over months, a setpoint's daily steps would be a solid block, so its mean stands for them.
+const levelled = (track) => (point) =>
+  track.step_ms > 6 * 36e5 && point.min !== point.max ? { ...point, last: point.mean } : point;
+
 // Two fields may differ only in their unit.
 function titleOf(name) {
   const { title, unit } = fieldOf(name);
@@ -84,7 +89,7 @@ export function render(data, { route: { query }, set, redraw }) {
     names = [...new Set([...(chosen_field === s.field ? s.fields : []), ...more_fields, chosen_field])].filter(Boolean);
   const known = limitsOf(s, data.device ?? s.device, s.period, data.now_ms, redraw),
     points = heldPoints(s, s.period, known),
-    setpoints = s.setpoint && heldPoints(s.setpoint, s.period, known);
+    setpoints = s.setpoint && heldPoints(s.setpoint, s.period, known).map(levelled(s.setpoint));
   const which = /setpoint/.test(s.field) ? 'last' : 'mean';
   const { unit } = fieldOf(s.field ?? ''),
     drawing = { label: `${s.field} of ${s.key}`, points, period: s.period, missing: s.missing, redraw };
@@ -104,6 +109,7 @@ export function render(data, { route: { query }, set, redraw }) {
       ),
       chartTools(periods, query.from ?? '1d', query, (id) => (value) => set({ key, [id]: value })),
     ),
+    h('div', {}, periodText(s.period)),
     h('p', { class: 'lead' }, s.device && link('devices', s.device.key, devicePlace(s.device))),
     missingNotes(s.missing),
     h(

@@ -1,6 +1,6 @@
 // Any list as a CSV file. It follows common/csv, which writes the files that the console makes itself.
 import { downloadWithTimes, separator } from './download.js';
-import { plural, zoneOffset } from './ui.js';
+import { h, plural, zoneOffset } from './ui.js';
 
 /**
  * @typedef {Record<string, unknown>} Row
@@ -53,8 +53,9 @@ export function sheetOf(rows) {
  * @param {string} name
  * @param {(api: Api, page: {cursor: unknown, limit: number}) => Promise<{rows: Row[], next: unknown}>} readPage
  * @param {() => void} redraw
+ * @param {(a: any, b: any) => number} [order] Of the whole file, if the pages do not come in it.
  */
-export function listDownload(name, readPage, redraw) {
+export function listDownload(name, readPage, redraw, order) {
   /** @type {(api: Api, tell: (text: string) => void) => Promise<string[]>} */
   const fetchParts = async (api, tell) => {
     /** @type {Row[]} */
@@ -66,7 +67,18 @@ export function listDownload(name, readPage, redraw) {
       tell(`${plural(all.length, 'row')} so far`);
       cursor = next;
     }
-    return sheetOf(all);
+    return sheetOf(order ? all.sort(order) : all);
   };
   return downloadWithTimes(name, fetchParts, redraw);
 }
+
+/**
+ * A line with a button for a table that one answer has whole.
+ * @type {(name: string, path: string, rowsOf: (answer: any) => Row[], redraw: () => void) => HTMLElement}
+ */
+export const rowsDownload = (name, path, rowsOf, redraw) =>
+  h(
+    'p',
+    { class: 'pages' },
+    listDownload(name, async (api) => ({ rows: rowsOf(await api(path, {})), next: null }), redraw),
+  );

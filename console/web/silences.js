@@ -1,24 +1,11 @@
 // When a device sent nothing for longer than its limit for silence. Nobody records that, so its readings have to tell.
 import { get } from './api.js';
+import { bucketsOf, momentsIn, pausesIn } from './heard.js';
 import { chartable } from './values.js';
 
 const valuesMax = 12;
 let searches = new Map(); // by value: what the device's other values have shown
 addEventListener('hashchange', () => (searches = new Map()));
-
-// A pause that is like its neighbours is only another pace, as in an imported history of hours.
-export function pausesIn(points, limitMs) {
-  const sorted = points.toSorted((a, b) => a.at_ms - b.at_ms),
-    pauses = [];
-  const distance = (i) => (sorted[i - 1] && sorted[i] ? sorted[i].at_ms - sorted[i - 1].at_ms : Infinity);
-  let heardMs = sorted[0]?.at_ms;
-  sorted.forEach(({ at_ms, last_ms = at_ms }, i) => {
-    const paceMs = sorted.length > 2 ? Math.min(distance(i - 1), distance(i + 1)) : 0;
-    if (at_ms - heardMs > Math.max(limitMs, 3 * paceMs)) pauses.push({ from_ms: heardMs + limitMs, to_ms: at_ms });
-    heardMs = Math.max(heardMs, last_ms);
-  });
-  return pauses;
-}
 
 // What is left of a pause, if the device was heard at these points.
 function without(pause, points, limitMs) {
@@ -37,13 +24,14 @@ async function narrow(pauses, values, limitMs, isWanted) {
     const period = { from_ms: left[0]?.from_ms - limitMs, to_ms: left.at(-1)?.to_ms };
     for (let step = { remaining: 1 }; step.remaining && left.length && isWanted();) {
       step = await get(`topics/${encodeURIComponent(topic)}/series`, { key, field, ...period, cursor: step.next || step.end });
-      left = left.flatMap((pause) => without(pause, step.points, limitMs));
+      const heard = momentsIn(bucketsOf(step));
+      left = left.flatMap((pause) => without(pause, heard, limitMs));
     }
   }
   return left;
 }
 
-// `points` are all those of one value. A pause in it is a silence only if the device's other values have paused too.
+// `points` are all moments of one value. A pause in it is a silence only if the device's other values have paused too.
 // While those cannot be read, every pause counts: a gap claims less than a line.
 export function silencesOf(d, { key, field }, points, redraw) {
   const pauses = d?.silent_after_ms ? pausesIn(points, d.silent_after_ms) : [];

@@ -5,14 +5,14 @@ import { follow } from './background.js';
 import * as compare from './compare.js';
 import * as coverage from './coverage.js';
 import { alarming, alarmMark, deviceState, valueAge } from './devices.js';
-import { faultList } from './faults.js';
+import { faultList, withCode } from './faults.js';
 import { list, loader } from './list.js';
 import * as meters from './meters.js';
 import * as temperatures from './rooms.js';
 import * as thermometers from './thermometers.js';
 import { mutedMark, muteList } from './mutes.js';
 import { siteName } from './names.js';
-import { doubtOf, none, stateMark } from './sources.js';
+import { doubtOf, lastSeen, none, stateMark } from './sources.js';
 import { ago, commands, count, h, heading, label, link, number, plural, section, status, table, word } from './ui.js';
 import { devicePlace, deviceTitle, isDoor, isMinor, plainTitle, presentValues, shown } from './values.js';
 
@@ -135,7 +135,7 @@ function mainValues(d) {
 const isProblem = (d) =>
   d.alarms.length > 0 ||
   d.battery_low ||
-  d.values.some((v) => v.missing) ||
+  d.values.some((v) => v.missing || v.beyond) ||
   ['silent', 'offline', 'site_silent'].includes(d.state);
 
 function device(d, now, withRoom) {
@@ -155,7 +155,7 @@ function device(d, now, withRoom) {
       {},
       link('devices', d.key, deviceTitle(d)),
       withRoom && d.room && h('span', { class: 'muted' }, d.room),
-      (old || d.alarms.length > 0 || d.mutes.length > 0) && deviceState(d),
+      (old || d.alarms.length > 0 || d.values.some((v) => v.beyond) || d.mutes.length > 0) && deviceState(d),
       d.battery_low && status('warning', d.battery_percent === null ? 'Low battery' : `Battery ${number(d.battery_percent)} %`),
       old && h('span', { class: 'muted' }, ago(d.last_ms, now)),
     ),
@@ -211,8 +211,8 @@ const agents = (s) =>
     columns: [
       { name: 'Agent', narrow: 'main', cell: (a) => link('agents', a.name) },
       { name: 'State', narrow: 'side', cell: state },
-      { name: 'Problem', narrow: 'wide', cell: (a) => [a.reason, a.claim, ...a.problems].filter(Boolean).join('; ') },
-      { name: 'Last seen', num: true, cell: (a) => ago(a.seen_ms, s.now_ms) },
+      { name: 'Problem', narrow: 'wide', cell: (a) => withCode([a.reason, a.claim, ...a.problems].filter(Boolean).join('; ')) },
+      { name: 'Last seen', num: true, cell: (a) => ago(lastSeen(a), s.now_ms) },
       { name: 'Backlog', num: true, cell: (a) => count(a.backlog) },
       { name: 'Version', cell: (a) => a.software },
     ],
@@ -276,7 +276,7 @@ function building(s, context) {
         h('a', { href: `#/alerts?${new URLSearchParams({ site: s.name })}` }, 'History'),
       ),
     ),
-    h('div', {}, temperatures.coldRooms(devices)),
+    h('div', {}, temperatures.coldRooms(s.listed, s.now_ms)),
     h('div', {}, (devices.some(isDoor) || s.listed.matching > devices.length) && doors(s.name)),
     h(
       'div',
@@ -303,10 +303,10 @@ function building(s, context) {
       (devices.length > 0 || !hasNoAgent(s)) && [
         section(
           'Rooms',
-          h('div', {}, temperatures.render(s.name, devices, s.now_ms, context)),
+          h('div', {}, temperatures.render(s.name, s.listed, s.now_ms, context)),
           rooms(s.listed, s.name, s.now_ms),
         ),
-        section('Compare', compare.render(devices, context)),
+        section('Compare', compare.render(s.listed, context)),
         section('Is it all there?', coverage.render(s, context)),
       ],
     ),
@@ -363,7 +363,11 @@ function siteList(data, context) {
     title: 'Sites',
     search: 'Name or address',
     filters: { all: 'All', attention: 'Problems', alarms: 'Alarms' },
-    sheet: byUse ? meters.rankingDownload({ ...query, ...byName }, use.name, redraw) : undefined,
+    sheet: byUse
+      ? meters.rankingDownload({ ...query, ...byName }, use.name, redraw)
+      : hasUse
+        ? meters.sitesDownload({ ...query, ...byName, sort: data.sort }, redraw)
+        : undefined,
     columns: byUse ? ranking() : hasUse ? columns.toSpliced(4, 0, use) : columns,
     more: [hasUse && rank, note && status('warning', note)],
     none: 'No agent has connected to a gateway yet.',

@@ -4,11 +4,12 @@ import * as events from './events.js';
 import { writersOf } from './flow.js';
 import { list, loader } from './list.js';
 import * as series from './series.js';
+import { stateMark } from './sources.js';
 import { commands, count, duration, facts, h, heading, link, links, plural, rate, size, status, table, useZone } from './ui.js';
 
 const retention = (t) =>
   t.cleanup === 'compact' ? 'Compacted' : t.cleanup && t.retention_ms === null ? 'Unlimited' : duration(t.retention_ms);
-const consumers = (t) => (t.groups.length ? links('groups', t.groups) : h('span', { class: 'muted' }, 'None'));
+const consumers = (t) => (t.groups.length ? links('groups', t.groups) : stateMark('ok', 'None'));
 function replicas(t) {
   if (t.offline) return status('critical', `${count(t.offline)} offline`);
   return t.under_replicated ? status('warning', `${count(t.under_replicated)} under-replicated`) : count(t.replicas);
@@ -121,11 +122,14 @@ const isViewer = ({ role }) => ['viewer', 'caretaker'].includes(role);
 function details(t, context) {
   const selected = tabOf(context.route),
     path = `#/topics/${encodeURIComponent(t.name)}`;
-  const { key } = context.route.query;
+  const { key, text } = context.route.query;
   const tab = ([id, [name]]) =>
     h(
       'a',
-      { href: `${path}?${new URLSearchParams({ tab: id, ...(key && { key }) })}`, 'aria-current': id === selected && 'page' },
+      {
+        href: `${path}?${new URLSearchParams({ tab: id, ...(key && { key }), ...(text && { text }) })}`,
+        'aria-current': id === selected && 'page',
+      },
       name,
     );
   const viewer = isViewer(t); // Sizes and partitions concern all sites.

@@ -1,12 +1,14 @@
 // A track is one field of one device over a period. Every chart of readings loads its tracks here, in steps, and gets
 // points that hold their values, begin with the value from before the period, and break where nothing is known.
+import { bucketsOf, heardWithin, momentsIn, pausesIn, piecesOf, usualPace } from './heard.js';
 import { held, heldUntil, outagesOf } from './holding.js';
 import { withMissing } from './missing.js';
-import { pausesIn, silencesOf } from './silences.js';
+import { silencesOf } from './silences.js';
 
 /**
- * @typedef {{at_ms: number, count: number, mean: number, min: number, max: number, last: number, last_ms: number}} Point
- * @typedef {{at_ms: number, mean: number, min: number, max: number, last: number, until_ms: number, joins: boolean}} Held
+ * @typedef {import('./heard.js').Bucket & {mean: number, min: number, max: number, last: number}} Point
+ * @typedef {{at_ms: number, mean: number, min: number, max: number, last: number, until_ms: number, joins: boolean,
+ *   count?: number, last_ms?: number}} Held
  * @typedef {{from_ms?: number, to_ms?: number}} Period
  * @typedef {{value: unknown, event_ms: number, missing?: boolean}} Latest One of a device's latest values.
  * @typedef {{site: string, last_ms: number}} Device
@@ -51,9 +53,9 @@ export const newTrack = (topic, key, field, step_ms = 1) => ({
 function merged(points, stepMs) {
   /** @type {Map<number, Point>} */
   const buckets = new Map();
-  for (const point of points.map((one) => ({ ...one, last: one.last ?? one.mean, last_ms: one.last_ms ?? one.at_ms }))) {
+  for (const point of points.map((one) => ({ ...one, last: one.last ?? one.mean }))) {
     const at_ms = point.at_ms - (point.at_ms % stepMs),
-      old = buckets.get(at_ms) ?? { ...point, count: 0 },
+      old = buckets.get(at_ms) ?? { ...point, count: 0, heard: 0 },
       count = old.count + point.count;
     const { last, last_ms } = point.last_ms >= old.last_ms ? point : old;
     const mean = old.mean + (point.mean - old.mean) * (point.count / count);
@@ -65,6 +67,8 @@ function merged(points, stepMs) {
       max: Math.max(old.max, point.max),
       last,
       last_ms,
+      step_ms: stepMs,
+      heard: old.heard | heardWithin(point, at_ms, stepMs),
     });
   }
   return [...buckets.values()].sort((a, b) => a.at_ms - b.at_ms);
@@ -72,13 +76,13 @@ function merged(points, stepMs) {
 
 /**
  * @param {Track} track
- * @param {{field: string, fields: string[], step_ms: number, is_state: boolean, points: Point[]}} series
+ * @param {{field: string, fields: string[], step_ms: number, is_state: boolean, points: Point[], heard: number[]}} series
  * @param {Period} period
  */
-function addPoints(track, { field, fields, step_ms, is_state, points }, { from_ms }) {
+function addPoints(track, { field, fields, step_ms, is_state, points, heard }, { from_ms }) {
   Object.assign(track, { field, step_ms, fields: [...new Set([...track.fields, ...fields])].sort() });
   track.is_state ||= is_state;
-  const all = merged([...track.points, ...points], step_ms),
+  const all = merged([...track.points, ...bucketsOf({ points, heard, step_ms })], step_ms),
     isOver = (/** @type {Point} */ point) => point.at_ms + step_ms <= (from_ms || 0);
   track.before = all.findLast(isOver) ?? track.before;
   track.points = all.filter((point) => !isOver(point));
@@ -134,8 +138,7 @@ export async function readStep(tracks, ask, period) {
  * @param {{at_ms: number}[]} heard
  */
 function gapsByPace(track, heard) {
-  const steps = heard.slice(1).map((point, i) => point.at_ms - heard[i].at_ms);
-  const usualMs = steps.sort((a, b) => a - b)[Math.floor(0.75 * (steps.length - 1))] ?? 0;
+  const usualMs = usualPace(track.points, heard);
   return pausesIn(heard, track.is_state ? lookBackMs : Math.min(lookBackMs, Math.max(60_000, 4 * usualMs)));
 }
 
@@ -148,7 +151,7 @@ function gapsByPace(track, heard) {
  * @param {() => void} redraw
  */
 export function limitsOf(track, device, period, now, redraw) {
-  const heard = track.remaining ? [] : [...(track.before ? [{ at_ms: track.before.last_ms }] : []), ...track.points];
+  const heard = track.remaining ? [] : [...(track.before ? [{ at_ms: track.before.last_ms }] : []), ...momentsIn(track.points)];
   // The device was heard after a period that is over, so a silence may reach its end.
   if (device && period.to_ms && period.to_ms < device.last_ms) heard.push({ at_ms: period.to_ms });
   const gaps = [
@@ -161,7 +164,8 @@ export function limitsOf(track, device, period, now, redraw) {
 }
 
 /** @type {(track: Track, period: Period, limits: ReturnType<typeof limitsOf>) => Held[]} */
-export function heldPoints({ before, points }, { from_ms = 0 }, { gaps, end_ms }) {
+export function heldPoints({ before, points: buckets }, { from_ms = 0 }, { gaps, end_ms }) {
+  const points = buckets.flatMap((bucket) => piecesOf(bucket, gaps));
   if (!before || points[0]?.at_ms <= from_ms) return held(points, gaps, end_ms);
   const { last, last_ms } = before,
     all = held([{ at_ms: from_ms, mean: last, min: last, max: last, last, last_ms }, ...points], gaps, end_ms);
@@ -192,6 +196,8 @@ export function meanOf(lines) {
       min: mean,
       max: mean,
       last: average((point) => point.last),
+      count: Math.max(...standing.map((point) => (point.at_ms === at_ms && point.count) || 1)),
+      last_ms: Math.max(at_ms, ...standing.map((point) => point.last_ms ?? at_ms)),
       until_ms,
       joins: lasts && standingAt(next).length > 0,
     };

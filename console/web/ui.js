@@ -195,6 +195,8 @@ export const time = {
     year: 'numeric',
     timeZoneName: 'short',
   }),
+  year: yearOf,
+  month: formatter({ month: 'short' }),
   day: dated({}),
   weekday: dated({ weekday: 'long' }),
   date: dated(minute),

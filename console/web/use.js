@@ -40,10 +40,11 @@ function figures({ bars, unit, now_ms }, by, set) {
         )
       : titleOf(label);
   // A part of a month cannot be compared with a whole one, nor can a figure that is in doubt.
-  const change = ({ use, year_before, to_ms }) =>
+  const change = ({ use, year_before, to_ms, comparable }) =>
     to_ms > now_ms
       ? h('span', { class: 'muted' }, 'So far')
-      : use.used !== null &&
+      : comparable &&
+        use.used !== null &&
         year_before.used > 0 &&
         !use.in_doubt &&
         !year_before.in_doubt &&
@@ -118,8 +119,13 @@ function chartOf(data, site, { key, topic, field, medium }, lastDay, context) {
     since: query.since,
     until: query.until ?? (query.since ? undefined : lastDay),
   };
-  const { answer, failure } = follow('bars', `use/${path}`, asked, redraw),
-    problem = failure || answer?.missing;
+  let { answer, failure } = follow('bars', `use/${path}`, asked, redraw);
+  // A counter's last reading at midnight closes the day before.
+  if (lastDay && !query.until && !query.since && answer?.bars.at(-1).use.used === null) {
+    asked.until = isoDay(Date.parse(lastDay) - dayMs);
+    ({ answer, failure } = follow('earlier bars', `use/${path}`, asked, redraw));
+  }
+  const problem = failure || answer?.missing;
   if (answer) useZone(answer.bars_zone.replace(/^UTC(?=[+-])/, ''));
   const running =
     asked.by === 'month' &&

@@ -1,10 +1,10 @@
 // What stands beside the figures of use: the meters with their days, their replacements, and each cause of doubt.
 import { amount, titleOf } from './bars.js';
-import { idOf, nameOf, perUnit, replaceButton, totalButton, unreplaceButton } from './meter_forms.js';
+import { correctButton, idOf, nameOf, perUnit, replaceButton, totalButton, unreplaceButton } from './meter_forms.js';
 import { h, link, time } from './ui.js';
 
 /** @typedef {import('./meter_forms.js').Meter} Meter */
-/** @typedef {{replaced_ms: number, old_last?: number, new_first?: number}} Replacement */
+/** @typedef {import('./meter_forms.js').Replacement} Replacement */
 /** @typedef {Meter & {replacements: Replacement[]}} Member */
 /** @typedef {{key: string, topic: string, kind: string, at_ms: number, size: number}} Step */
 /** @typedef {{meters: Member[], steps: Step[], field: string, unit: string, bars_zone: string}} Use */
@@ -40,12 +40,13 @@ function doubt(step, { meters, field, unit }, { site, known, context }) {
     context &&
       (decision
         ? totalButton(decision, site, meter, known, context)
-        : jumps.includes(step.kind) && replaceButton(site, meter, unit, context, step.at_ms)),
+        : jumps.includes(step.kind) && replaceButton('It was replaced', site, meter, unit, context, step.at_ms)),
   );
 }
 
 /** @type {(meter: Member, one: Replacement, use: Use, place: Place) => HTMLElement} */
-function replacement(meter, { replaced_ms, old_last, new_first }, { meters, unit }, { site, context }) {
+function replacement(meter, stored, { meters, unit }, { site, context }) {
+  const { replaced_ms, old_last, new_first } = stored;
   /** @param {number} [value] */
   const reading = (value) =>
     value === undefined ? 'an unknown reading' : `${(value / perUnit(meter)).toLocaleString()}\u00a0${unit}`;
@@ -54,7 +55,13 @@ function replacement(meter, { replaced_ms, old_last, new_first }, { meters, unit
       h('b', {}, `${time.date(replaced_ms)}${meters.length > 1 ? `, ${nameOf(meter, site)}` : ''}`),
       ` Replaced. The old meter ended at ${reading(old_last)}, and the new one began at ${reading(new_first)}.`,
     ],
-    context && unreplaceButton(site, meter, replaced_ms, context),
+    context &&
+      h(
+        'span',
+        { class: 'steps' },
+        correctButton(site, meter, unit, stored, context),
+        unreplaceButton(site, meter, replaced_ms, context),
+      ),
   );
 }
 
@@ -78,6 +85,7 @@ export function notes(use, place) {
     { site, isTotal, context } = place;
   const doubts = steps.filter((step) => explanations[step.kind]).map((step) => doubt(step, use, place));
   const replacements = meters.flatMap((meter) => meter.replacements.map((one) => replacement(meter, one, use, place)));
+  const jump = steps.find((step) => jumps.includes(step.kind)); // The largest comes first.
   const members = isTotal ? meters.map((meter) => member(meter, place)) : [];
   /** @type {(title: string, kind: string, items: HTMLElement[]) => unknown} */
   const part = (title, kind, items) => items.length > 0 && [h('h2', {}, title), h('ul', { class: kind }, items)];
@@ -87,7 +95,11 @@ export function notes(use, place) {
     part('Meters in this total', 'mutes plain', members),
     part('In doubt', 'mutes', doubts),
     part('Replacements', 'mutes plain', replacements),
-    h('p', { class: 'buttons' }, context && !isTotal && replaceButton(site, meters[0], unit, context)),
+    h(
+      'p',
+      { class: 'buttons' },
+      context && !isTotal && replaceButton('Record a replacement', site, meters[0], unit, context, jump?.at_ms),
+    ),
     h('p', { class: 'pages' }, `Days are those of ${bars_zone}.`, bars_zone === 'UTC' && ' The site’s label “zone” sets that.'),
   );
 }

@@ -12,7 +12,8 @@ const tile = (title, figure, note) =>
 // Only bars that are over, and sure in both years, can be compared.
 function comparison({ bars, unit, now_ms }, title) {
   const alike = bars.filter(
-    (bar) => bar.to_ms <= now_ms && [bar.use, bar.year_before].every((one) => one.used !== null && !one.in_doubt),
+    (bar) =>
+      bar.to_ms <= now_ms && bar.comparable && [bar.use, bar.year_before].every((one) => one.used !== null && !one.in_doubt),
   );
   const now = sumOf(alike, 'use'),
     before = sumOf(alike, 'year_before');

@@ -373,6 +373,22 @@ void add_key_readings(DeviceRow& row, const std::string& key, std::vector<Readin
   }
 }
 
+void try_limits(const Rules& rules, DeviceRow& row) {
+  for (Reading& reading : row.readings) {
+    if (reading.kind != json::Kind::number) continue;
+    for (const Rules::Entry* entry : rules.matching(reading.key, reading.topic))
+      if (const DeviceRule& rule = entry->rule;
+          (!rule.of_caretaker() || rule.site == row.site) && is_beyond(rule, reading))
+        reading.beyond = rule.title();
+  }
+}
+
+bool is_beyond(const DeviceRule& rule, const Reading& reading) {
+  const bool is_limit = rule.test == DeviceRule::Test::above || rule.test == DeviceRule::Test::below;
+  return is_limit && rule.field_in(reading.key) == reading.field &&
+         rule.evaluate(reading.as_field().value) == DeviceRule::RuleMatch::alarming;
+}
+
 std::string readings_text(const std::vector<Reading>& readings) {
   std::string text;
   for (const Reading& reading : readings)
@@ -418,6 +434,7 @@ void describe(Document& out, const DeviceRow& row) {
     out.put("time_ms", reading.time_ms);
     out.put("event_ms", reading.happened.at_ms);
     if (reading.happened.uncertain) out.put("time_uncertain", true);
+    if (!reading.beyond.empty()) out.put("beyond", reading.beyond);
     if (row.has_lost(reading)) out.put("missing", true);
   });
 }

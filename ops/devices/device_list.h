@@ -23,6 +23,7 @@ struct Reading {
   std::int64_t time_ms = 0;
   std::string key = {}, field = {};  // of its event; `name` also tells apart the keys of one device
   Happened happened = {};
+  std::string beyond = {};  // the title of a limit that it is beyond, whether or not that has raised its alarm yet
 
   json::Field as_field() const { return {field, {kind, text, text}}; }
 };
@@ -88,6 +89,10 @@ DeviceRow row_of(const Registry& registry, const std::vector<SiteDevices>& sites
 void add_readings(std::vector<Reading>& readings, json::Reader& reader, const Event& event, const std::string& topic);
 // Appends the readings of one of the row's keys.
 void add_key_readings(DeviceRow& row, const std::string& key, std::vector<Reading> readings);
+// Whether the rule is a limit on this reading's field, which its value is beyond.
+bool is_beyond(const DeviceRule& rule, const Reading& reading);
+// Tries the limits on the row's readings, and sets their `beyond`.
+void try_limits(const Rules& rules, DeviceRow& row);
 // temperature_c=21.5 open=true
 std::string readings_text(const std::vector<Reading>& readings);
 

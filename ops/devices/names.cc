@@ -24,6 +24,7 @@ std::string name_row(std::string_view site, const DeviceName& given, std::string
 
 bool DeviceNames::read(json::Reader& reader, const EventView& record) {
   constexpr std::size_t key_bytes_max = 1024;
+  owners_.read(reader, record);
   if (!record.key().starts_with(name_prefix)) return false;
   const std::string_view key = record.key().substr(name_prefix.size(), key_bytes_max);
   // A tombstone does not say where the site's name ends.
@@ -45,12 +46,18 @@ const DeviceNames::OfSite& DeviceNames::of_site(std::string_view site) const {
   return found == by_site_.end() ? none : found->second;
 }
 
-// A device may send under keys below its own.
+// A key that the list does not have yet may be a new channel, whose first event is an alarm. So the nearest name
+// counts.
 std::string DeviceNames::text_for(std::string_view site, std::string_view key) const {
   const OfSite& names = of_site(site);
   if (names.empty() || key.size() <= site.size() || !is_key_of(site, key)) return "";
+  const std::optional<std::string_view> device = owners_.device_of(site, key);
   const std::string_view rest = key.substr(site.size() + 1);
-  for (std::size_t end = rest.size(); end != std::string_view::npos && end > 0; end = rest.rfind('/', end - 1))
+  if (device)
+    if (const auto found = names.find(device->substr(site.size() + 1)); found != names.end())
+      return found->second.text(found->first);
+  const std::size_t shortest = device ? device->size() - site.size() - 1 : 1;
+  for (std::size_t end = rest.size(); end != std::string_view::npos && end >= shortest; end = rest.rfind('/', end - 1))
     if (const auto found = names.find(rest.substr(0, end)); found != names.end())
       return found->second.text(found->first);
   return "";

@@ -5,7 +5,7 @@
 #include <string>
 
 #include "common/json/reader.h"
-#include "ops/model/event.h"
+#include "ops/devices/key_owners.h"
 
 namespace edgelog::ops {
 
@@ -36,6 +36,7 @@ class DeviceNames {
 
  private:
   std::map<std::string, OfSite, std::less<>> by_site_;
+  KeyOwners owners_;
   std::size_t size_ = 0;
 };
 

@@ -265,7 +265,15 @@ void Rules::erase(ByKey::iterator at) {
   by_key_.erase(at);
 }
 
+bool Rules::has_caretakers_rule_above(std::string_view key) const {
+  for (std::size_t end = key.rfind('/'); end != std::string_view::npos && end > 0; end = key.rfind('/', end - 1))
+    for (auto [at, last] = by_device_.equal_range(key.substr(0, end)); at != last; ++at)
+      if (at->second->rule.of_caretaker()) return true;
+  return false;
+}
+
 std::string Rules::read(json::Reader& reader, const EventView& record) {
+  if (std::string device = owners_.read(reader, record); has_caretakers_rule_above(device)) return device;
   if (!record.key().starts_with(rule_prefix)) return "";
   std::string devices;
   if (const auto old = by_key_.find(record.key()); old != by_key_.end()) {
@@ -293,7 +301,10 @@ std::vector<const Rules::Entry*> Rules::matching(std::string_view key, std::stri
   for (std::size_t end = key.size(); end != std::string_view::npos && end > 0; end = key.rfind('/', end - 1))
     for (auto [at, last] = by_device_.equal_range(key.substr(0, end)); at != last; ++at) all.push_back(at->second);
   add_patterns_for(key, all);
-  std::erase_if(all, [&](const Entry* entry) { return !takes_topic(entry->rule); });
+  std::erase_if(all, [&](const Entry* entry) {
+    const DeviceRule& rule = entry->rule;
+    return !takes_topic(rule) || (rule.of_caretaker() && owners_.is_foreign(rule.site, rule.devices, key));
+  });
   if (all.size() < 2) return all;
   std::vector<const Entry*> applying;
   for (const Entry* entry : all)

@@ -7,6 +7,7 @@
 
 #include "common/json/reader.h"
 #include "ops/devices/hours.h"
+#include "ops/devices/key_owners.h"
 #include "ops/model/document.h"
 #include "ops/model/event.h"
 
@@ -35,7 +36,8 @@ struct DeviceRule {
   std::int64_t for_ms = 0;
   std::string alarm = {};  // the field of an AlarmKind, or no_alarm; empty: the title is made from the test
   std::string by = {};
-  // Only a caretaker's rule has these. It applies to events of this site in these topics, which may be patterns.
+  // Only a caretaker's rule has these. It applies to events of its one device, of this site and in these topics, which
+  // may be patterns.
   std::string site = {};
   std::vector<std::string> topics = {};
   std::string zone = {};  // of its hours, at a site that has no label for its time zone
@@ -81,9 +83,10 @@ class Rules {
   Rules(Rules&&) = default;
   Rules& operator=(Rules&&) = default;
 
-  // Takes any record of edgelog.devices. Returns the `devices` of the rule that it has changed, or nothing.
+  // Takes any record of edgelog.devices. Returns the `devices` whose rules it has changed, or nothing.
   std::string read(json::Reader& reader, const EventView& record);
   const ByKey& all() const { return by_key_; }
+  const KeyOwners& owners() const { return owners_; }
   // Caretakers have their own room for each site, and at most half of all.
   bool has_room_for(const DeviceRule& rule) const;
 
@@ -102,8 +105,10 @@ class Rules {
   void add_pattern(const Entry& entry);
   void add_patterns_for(std::string_view key, std::vector<const Entry*>& found) const;
   void erase(ByKey::iterator at);
+  bool has_caretakers_rule_above(std::string_view key) const;
 
   ByKey by_key_;
+  KeyOwners owners_;
   std::multimap<std::string_view, const Entry*> by_device_;
   // Each pattern is filed under four of its bytes, which a key must have too: see each_bucket_of().
   std::vector<std::vector<Pattern>> buckets_;

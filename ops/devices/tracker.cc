@@ -106,6 +106,12 @@ void update_duties(const std::string& name, Site& site, const Duties& duties) {
   });
 }
 
+// Version 0.10 listed each channel as a device. One that got a name or an interval then stays a device, and keeps them.
+bool has_own_settings(const DeviceNames::OfSite& names, const Site& site, const Device& key, std::string_view topic) {
+  return key.name_bytes == 0 && is_named_like_channel(key.name, topic) &&
+         (names.contains(key.name) || site.intervals.contains(key.name));
+}
+
 // Zigbee2MQTT's bridge tells of each device that joins or leaves under a key of its own, which is no further device.
 bool is_news_of_bridge(std::string_view name, const EventView& event) {
   return name.starts_with("bridge/0x") && event.value().starts_with(R"({"event":"device_)");
@@ -157,7 +163,8 @@ std::uint32_t Tracker::read_fields(const EventView& event, std::string_view topi
   reader_.clear(event.value().size(), 1);
   if (!reader_.read(event.value(), fields_)) fields_.clear();
   std::uint64_t hash = fnv1a(topic);
-  if (const std::size_t bytes = device_name_bytes(device.name, topic, fields_); bytes > 0)
+  const bool stands_alone = device.name_bytes == device.name.size();
+  if (const std::size_t bytes = device_name_bytes(device.name, topic, fields_); bytes > 0 && !stands_alone)
     device.name_bytes = static_cast<std::uint16_t>(bytes);
   device.may_sleep = topic == "shelly";
   for (const json::Field& field : fields_) hash += fnv1a(field.name);  // in any order
@@ -206,9 +213,11 @@ void Tracker::add(const EventView& event, std::uint32_t source) {
 
   const auto state = [&] {
     return std::tuple(device->latest.empty(), bool{device->silent}, bool{device->offline}, device->low_battery(),
-                      device->sender);
+                      device->sender, device->name_bytes);
   };
   const auto before = state();
+  if (has_own_settings(registry_.names().of_site(site_name), *site, *device, registry_.source(source).topic))
+    device->name_bytes = static_cast<std::uint16_t>(device->name.size());
   // Partitions are read in turn, so this event may be older than one of another topic.
   const bool newest =
       device->latest.empty() || device->latest.back().source == source || event.time_ms >= device->last_ms;

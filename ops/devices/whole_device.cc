@@ -25,6 +25,20 @@ bool is_component(std::string_view level) {
   return colon != no_slash && colon + 1 < level.size() && level.find_first_not_of("0123456789", colon + 1) == no_slash;
 }
 
+bool is_phase(std::string_view level) { return is_one_of(level, {"l1", "l2", "l3", "phase_a", "phase_b", "phase_c"}); }
+
+// As in edge-agent/mappings/zigbee2mqtt.toml.
+bool is_alarm_channel(std::string_view level) {
+  return level == "alarm_2" || level.ends_with("_alarm_1") || level.ends_with("_alarm_2") ||
+         is_one_of(level, {"active_water_leak", "water_leak_both_zones"}) || level.starts_with("water_leak_zone_") ||
+         level.starts_with("water_leak_wire_") || level.contains("_leak_detect_");
+}
+
+// Somebody may have named a whole device like a channel. Only a device has a radio and a battery.
+bool is_field_of_device(const json::Field& field) {
+  return is_one_of(field.name, {"link_quality", "rssi_dbm", "battery_percent", "battery_low"});
+}
+
 // The longest of the names that is the key or its beginning; otherwise the key.
 std::string_view device_of_key(std::string_view key, const std::set<std::string_view>& names) {
   for (std::size_t end = key.size(); end != no_slash && end > 0; end = key.rfind('/', end - 1))
@@ -62,8 +76,16 @@ std::size_t device_name_bytes(std::string_view key, std::string_view topic, std:
   for (const std::string_view mark : {"/metric/", "/alias/", "/history/", "/history-alias/"})
     if (topic == "sparkplug" && key.find(mark) != no_slash) return key.find(mark);
   const std::string_view end = key.substr(last + 1);
+  if (is_named_like_channel(key, topic)) return std::ranges::any_of(fields, is_field_of_device) ? key.size() : last;
   const std::string_view field = topic == "doors" && is_one_of(end, {"access", "button", "alarm"}) ? "event" : end;
   return std::ranges::find(fields, field, &json::Field::name) == fields.end() ? 0 : last;
+}
+
+bool is_named_like_channel(std::string_view key, std::string_view topic) {
+  const std::size_t last = key.rfind('/');
+  if (last == no_slash) return false;
+  return topic == "energy" ? is_phase(key.substr(last + 1))
+                           : topic == "zigbee" && is_alarm_channel(key.substr(last + 1));
 }
 
 std::int64_t quiet_limit_ms(const Device& key, std::int64_t interval_ms) {

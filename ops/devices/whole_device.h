@@ -13,6 +13,9 @@ namespace edgelog::ops {
 // The rules follow the keys of the shipped mappings in docs/reference/event-model.md.
 std::size_t device_name_bytes(std::string_view key, std::string_view topic, std::span<const json::Field> fields);
 
+// Whether the shipped mappings give such a key, in this topic, to a detector's channel or a meter's phase.
+bool is_named_like_channel(std::string_view key, std::string_view topic);
+
 // Valid during one visit.
 struct WholeDevice {
   std::string_view name;

@@ -220,6 +220,8 @@ void describe(Document& out, const Group& group) {
   out.put("assignor", group.assignor);
   out.put("members", std::ssize(group.members));
   out.put("lag", group.lag);
+  out.put("uncommitted",
+          std::ranges::count_if(group.positions, [](const Position& one) { return one.committed < 0 && one.end > 0; }));
   out.put("lag_ms", group.lag_ms);
   out.put("expired", group.expired);
   out.put("trend", group.trend);
@@ -287,6 +289,10 @@ void describe(Document& out, const Series& series) {
   out.put_texts("fields", {series.fields().begin(), series.fields().end()});
   out.put("is_state", series.is_state());
   out.put("step_ms", series.step_ms());
+  std::string heard;
+  for (const auto& [at_ms, bucket] : series.buckets())
+    heard += fmt::format("{}{}", heard.empty() ? "" : ",", bucket.heard);
+  out.put_json("heard", '[' + heard + ']');
   out.put_rows("points", series.buckets(), [&](const auto& point) {
     out.put("at_ms", point.first);
     out.put("count", point.second.count);

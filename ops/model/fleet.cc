@@ -50,19 +50,28 @@ Report parse_heartbeat(json::Reader& reader, const Object& told) {
   return report;
 }
 
+// Heartbeats that tell news come at any moment, and a quiet site's figure then stands for a whole pulse. A moment or a
+// few events make no rate, so they can only lower the one before.
+double rate_of(std::int64_t events, std::int64_t interval_ms, double before_per_s, bool is_quiet) {
+  constexpr std::int64_t interval_ms_min = 5000, quiet_interval_ms_min = 60'000, events_min = 10;
+  if (interval_ms < interval_ms_min && before_per_s >= 0) return before_per_s;
+  const double per_s = 1000 * static_cast<double>(events) / static_cast<double>(std::max(interval_ms, interval_ms_min));
+  const bool is_scant = is_quiet && events < events_min && interval_ms < quiet_interval_ms_min;
+  return is_scant ? std::clamp(before_per_s, 0.0, per_s) : per_s;
+}
+
 void add_flow_rates(Report& report, const Report& before) {
-  const double interval_s = static_cast<double>(report.seen_ms - before.seen_ms) / 1000;
+  static const Stream unheard{};
+  const std::int64_t interval_ms = report.seen_ms - before.seen_ms;
   report.received_per_s = report.sent_per_s = 0;
   for (Stream& stream : report.streams) {
-    std::int64_t received = stream.received, sent = stream.acknowledged;
-    for (const Stream& old : before.streams) {
-      if (old.topic != stream.topic) continue;
-      received -= old.received;
-      sent -= old.acknowledged;
-    }
+    const auto found = std::ranges::find(before.streams, stream.topic, &Stream::topic);
+    const Stream& old = found == before.streams.end() ? unheard : *found;
+    const std::int64_t received = stream.received - old.received, sent = stream.acknowledged - old.acknowledged;
     if (received < 0 || sent < 0) continue;  // the agent has a new log
-    report.received_per_s += stream.received_per_s = static_cast<double>(received) / interval_s;
-    report.sent_per_s += stream.sent_per_s = static_cast<double>(sent) / interval_s;
+    const bool is_quiet = report.pulse_ms > 0 && stream.backlog < 10;
+    report.received_per_s += stream.received_per_s = rate_of(received, interval_ms, old.received_per_s, is_quiet);
+    report.sent_per_s += stream.sent_per_s = rate_of(sent, interval_ms, old.sent_per_s, is_quiet);
   }
 }
 

@@ -15,6 +15,15 @@ std::optional<double> number_of(const json::Value& value) {
   return value.kind == json::Kind::number ? text::to_number<double>(value.raw) : std::nullopt;
 }
 
+constexpr std::int64_t bucket_slots = 32;
+
+// For a bucket of twice the length, of which this one is a half.
+std::uint32_t halved(std::uint32_t heard, bool is_second_half) {
+  std::uint32_t half = 0;
+  for (unsigned slot = 0; slot < bucket_slots; ++slot) half |= (heard >> slot & 1U) << slot / 2;
+  return is_second_half ? half << bucket_slots / 2 : half;
+}
+
 }  // namespace
 
 void Series::add(const EventView& event, std::int64_t from_ms, std::int64_t to_ms) {
@@ -41,10 +50,14 @@ void Series::add_number(std::string_view field, std::int64_t happened_ms, double
   if (field_.empty()) field_ = field;
   if (field != field_) return;
   is_state_ = is_state_ || is_state;
-  merge(happened_ms, {1, number, number, number, number, happened_ms});
+  const std::int64_t slot = std::min(happened_ms % step_ms_, INT64_MAX / bucket_slots) * bucket_slots / step_ms_;
+  merge(happened_ms, {1, number, number, number, number, happened_ms, std::uint32_t{1} << slot});
   while (buckets_.size() > buckets_max) {
     step_ms_ *= 2;
-    for (const auto& [time_ms, bucket] : std::exchange(buckets_, {})) merge(time_ms, bucket);
+    for (auto& [time_ms, bucket] : std::exchange(buckets_, {})) {
+      bucket.heard = halved(bucket.heard, time_ms % step_ms_ != 0);
+      merge(time_ms, bucket);
+    }
   }
 }
 
@@ -53,6 +66,7 @@ void Series::merge(std::int64_t time_ms, const Bucket& more) {
   if (fresh) return;
   Bucket& bucket = place->second;
   bucket.count += more.count;
+  bucket.heard |= more.heard;
   const double weight = static_cast<double>(more.count) / static_cast<double>(bucket.count);
   bucket.mean = bucket.mean * (1 - weight) + more.mean * weight;
   bucket.min = std::min(bucket.min, more.min);

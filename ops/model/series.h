@@ -15,6 +15,7 @@ class Series {
     double mean = 0, min = 0, max = 0;
     double last = 0;  // A state keeps this value until the next bucket.
     std::int64_t last_ms = 0;
+    std::uint32_t heard = 0;  // A bit for each 32nd of the bucket that has a value, the earliest as the lowest.
   };
 
   // `field`: nested names joined by dots; empty: the first numeric one. True and false count as 1 and 0.

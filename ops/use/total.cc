@@ -15,6 +15,7 @@ std::int64_t begin_of(const MeterUse& use) { return std::max(use.service.counted
 
 void limit_to_days(MeterUse& use, const MomentsOfLocal& zone) {
   meter::Service& service = use.service = {};
+  use.returns.clear();
   if (const auto day = span_of_day(use.membership.first_day, zone))
     std::tie(service.counted.from_ms, service.expected.from_ms) = std::pair(day->from_ms, day->to_ms);
   if (const auto day = span_of_day(use.membership.last_day, zone))
@@ -60,6 +61,60 @@ void relate(MeterUse& use, std::span<const MeterUse> members, std::int64_t now_m
   use.service.counted.to_ms = std::min(use.service.counted.to_ms, *handover_ms);
 }
 
+// The time for which a meter measures what an older one does too.
+struct Relief {
+  std::size_t member = 0;
+  meter::Span span;
+  bool is_over = false;  // Its last day has passed. Otherwise its next reading may only be on its way.
+};
+
+// Those that take over from this member, or from such a one. Call it before any meter has handed over.
+std::vector<Relief> reliefs_of(const MeterUse& use, std::span<const MeterUse> members, std::int64_t now_ms) {
+  std::vector<Relief> reliefs;
+  for (std::size_t next = 0; next <= reliefs.size(); ++next) {
+    const MeterUse& earlier = next == 0 ? use : members[reliefs[next - 1].member];
+    for (std::size_t i = 0; i < members.size(); ++i) {
+      const MeterUse& other = members[i];
+      const bool is_known = &other == &use || std::ranges::count(reliefs, i, &Relief::member) > 0;
+      if (is_known || !other.lifetime || !takes_over(other, earlier)) continue;
+      const std::int64_t last_day_ms = other.service.counted.to_ms;
+      reliefs.push_back({i, {begin_of(other), std::min(last_day_ms, other.lifetime->to_ms)}, last_day_ms <= now_ms});
+    }
+  }
+  std::ranges::sort(reliefs, {}, [](const Relief& one) { return one.span.from_ms; });
+  return reliefs;
+}
+
+// A member counts again from the end of its reliefs to the next one, if it has readings then.
+void plan_returns(MeterUse& use, std::span<const Relief> reliefs) {
+  const meter::Span readings = use.lifetime.value_or(meter::Span{}).within(use.service.counted);
+  Relief last{0, {0, meter::all_time.from_ms}};
+  for (std::size_t i = 0; i < reliefs.size(); ++i) {
+    if (reliefs[i].span.to_ms >= last.span.to_ms) last = reliefs[i];
+    const std::int64_t next_ms = i + 1 < reliefs.size() ? reliefs[i + 1].span.from_ms : meter::all_time.to_ms;
+    const meter::Span free{std::max(last.span.to_ms, reliefs[i].span.from_ms), next_ms};
+    if (free.within(readings).length_ms() > (last.is_over ? 0 : meter::long_pause_ms))
+      use.returns.push_back({free.within(use.service.counted), free.within(use.service.expected)});
+  }
+}
+
+// A relief that has ended is not missed. Nor may it count beside the former meter if it sends again before its
+// lifetime is read anew.
+void end_service(MeterUse& use, std::int64_t end_ms) {
+  const auto end = [end_ms](meter::Service& service) {
+    service.counted.to_ms = std::min(service.counted.to_ms, end_ms);
+    service.expected.to_ms = std::min(service.expected.to_ms, end_ms);
+  };
+  end(use.service);
+  std::ranges::for_each(use.returns, end);
+}
+
+void end_reliefs(const MeterUse& use, std::span<const Relief> reliefs, std::span<MeterUse> members) {
+  for (const meter::Service& again : use.returns)
+    for (const Relief& relief : reliefs)
+      if (relief.span.from_ms <= again.counted.from_ms) end_service(members[relief.member], again.counted.from_ms);
+}
+
 bool fills_a_hundredth(meter::Span part, meter::Span bar) {
   return part.within(bar).length_ms() > bar.length_ms() / 100;
 }
@@ -74,17 +129,29 @@ void mark_undecided(MeterUse& later, const MeterUse& earlier) {
 
 void mark_missing(std::span<MeterUse> members, std::size_t bar) {
   if (std::ranges::none_of(members, [bar](const MeterUse& use) { return use.bars[bar].used.has_value(); })) return;
-  for (MeterUse& use : members)
-    if (!use.bars[bar].used && fills_a_hundredth(use.service.expected, use.spans[bar]))
-      use.bars[bar].remarks.push_back({"missing", std::max(use.spans[bar].from_ms, use.service.expected.from_ms)});
+  for (MeterUse& use : members) {
+    const auto check = [&use, bar](const meter::Service& service) {
+      if (!use.bars[bar].used && fills_a_hundredth(service.expected, use.spans[bar]))
+        use.bars[bar].remarks.push_back({"missing", std::max(use.spans[bar].from_ms, service.expected.from_ms)});
+    };
+    if (!use.lifetime && !use.is_listed) continue;  // Its import was undone.
+    check(use.service);
+    std::ranges::for_each(use.returns, check);
+  }
 }
 
 }  // namespace
 
 void plan_service(std::span<MeterUse> members, const MomentsOfLocal& zone, std::int64_t now_ms) {
   for (MeterUse& use : members) limit_to_days(use, zone);
+  std::vector<std::vector<Relief>> reliefs(members.size());
+  for (std::size_t i = 0; i < members.size(); ++i) {
+    if (members[i].lifetime) reliefs[i] = reliefs_of(members[i], members, now_ms);
+    plan_returns(members[i], reliefs[i]);
+  }
   for (MeterUse& use : members)
     if (use.lifetime) relate(use, members, now_ms);
+  for (std::size_t i = 0; i < members.size(); ++i) end_reliefs(members[i], reliefs[i], members);
 }
 
 void check_total(std::span<MeterUse> members) {

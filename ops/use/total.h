@@ -5,8 +5,8 @@
 
 namespace edgelog::ops::use {
 
-// Sets the `service` of each member from its days, and from the meters that take over. If there are several members,
-// call it after find_lifetimes().
+// Sets the `service` and the `returns` of each member from its days, and from the meters that take over. If there are
+// several members, call it after find_lifetimes().
 void plan_service(std::span<MeterUse> members, const MomentsOfLocal& zone, std::int64_t now_ms);
 // After read_use(). Adds the remarks "missing" and "undecided" to the members' bars.
 void check_total(std::span<MeterUse> members);

@@ -1,6 +1,8 @@
 #include "ops/use/use.h"
 
 #include "common/meter/fields.h"
+#include "common/meter/placement.h"
+#include "common/meter/running_counter.h"
 #include "ops/model/building.h"
 
 namespace edgelog::ops::use {
@@ -18,6 +20,20 @@ struct Part {
   meter::Span period() const { return {spans.front().from_ms, spans.back().to_ms}; }
 };
 
+std::vector<meter::Bar> bars_of(const Part& part, meter::Readings readings) {
+  const MeterUse& use = *part.use;
+  const auto charting = [&use](const meter::Service& service) {
+    return meter::Charting{use.meter.field, use.replaced, service, io::wall_now().value()};
+  };
+  std::vector<meter::Bar> bars(part.spans.size());
+  const auto add = [&bars](const std::vector<meter::Bar>& more) {
+    for (std::size_t i = 0; i < bars.size(); ++i) bars[i].add(more[i]);
+  };
+  for (const meter::Service& service : use.returns) add(meter::Readings(readings).bars(part.spans, charting(service)));
+  add(std::move(readings).bars(part.spans, charting(use.service)));
+  return bars;
+}
+
 // Reads for parts of one topic.
 class Collector {
  public:
@@ -30,19 +46,21 @@ class Collector {
     near_ = {shown_.from_ms - margin_ms, shown_.to_ms + margin_ms};
   }
 
-  // Appends the bars. Returns false instead if the readings are too many.
-  Result<bool> run() {
+  // Returns false if the readings are too many.
+  Result<bool> collect() {
     TRY(pass(near_, [](const meter::Readings&) { return true; }));
     if (held_ > held_readings_max) return false;
     TRY(pass({near_.to_ms, io::wall_now().value()}, &meter::Readings::wants_later));
     TRY(pass({0, near_.from_ms}, &meter::Readings::wants_earlier));
-    for (Slot& slot : slots_) {
-      MeterUse& use = *slot.part.use;
-      const meter::Charting charting{use.meter.field, use.replaced, use.service, io::wall_now().value()};
-      std::ranges::move(std::move(slot.readings).bars(slot.part.spans, charting), std::back_inserter(use.bars));
-    }
     return true;
   }
+
+  // Call one of these once, after collect().
+  void append_bars() {
+    for (Slot& slot : slots_)
+      std::ranges::move(bars_of(slot.part, std::move(slot.readings)), std::back_inserter(slot.part.use->bars));
+  }
+  std::vector<meter::Reading> take_counter() { return slots_.at(0).readings.take_counter(); }
 
  private:
   struct Slot {
@@ -92,9 +110,17 @@ class Collector {
   std::size_t held_ = 0;
 };
 
+// Returns false instead if the readings are too many.
+Result<bool> append_bars(Cluster& cluster, std::span<const Part> parts, Unread& missing) {
+  Collector collector(cluster, parts, missing);
+  const auto fits = TAKE(collector.collect());
+  if (fits) collector.append_bars();
+  return fits;
+}
+
 // What does not fit is halved: first the meters, then a meter's bars.
 Status read_parts(Cluster& cluster, std::span<const Part> parts, Unread& missing) {
-  const auto fits = TAKE(Collector(cluster, parts, missing).run());
+  const auto fits = TAKE(append_bars(cluster, parts, missing));
   if (fits) return Ok{};
   std::vector<Part> all(parts.begin(), parts.end());
   if (parts.size() == 1) {
@@ -117,6 +143,22 @@ Status read_use(Cluster& cluster, std::span<MeterUse> meters, Unread& missing) {
   }
   for (const auto& [topic, parts] : by_topic) TRY(read_parts(cluster, parts, missing));
   return Ok{};
+}
+
+// A meter that reports every second has too many readings for the whole reach.
+Result<meter::Replacement> place_replacement(Cluster& cluster, MeterUse meter, const meter::Replacement& told) {
+  for (const std::int64_t reach_ms : {meter::replacement_reach_ms, meter::vague_replacement_reach_ms}) {
+    meter.spans = {{std::max(margin_ms, told.at_ms - reach_ms), std::max(margin_ms, told.at_ms + reach_ms)}};
+    const Part part{&meter, meter.spans};
+    Unread missing;
+    Collector collector(cluster, {&part, 1}, missing);
+    const bool fits = TAKE(collector.collect());
+    if (!fits) continue;
+    auto placed = meter::place_replacement(told, collector.take_counter(), meter.meter.field, meter.replaced);
+    if (!placed && missing.makes_incomplete) return Error{Code::io, missing.sentence};
+    return placed;
+  }
+  return Error{Code::invalid, "This meter has more than four million readings within four days of that time."};
 }
 
 Result<std::vector<Meter>> find_meters(Cluster& cluster, const ImportSummary& import) {

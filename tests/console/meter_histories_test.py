@@ -1,5 +1,6 @@
 """Buildings get random histories of meters. Each month is the true figure or is flagged, no healthy month is flagged, and
-a reader's SQL agrees with the console. A failure names its seed; METER_SEEDS=FIRST-LAST runs others."""
+a reader's SQL agrees with the console. People err in what they record, and such an entry is placed right or refused.
+A failure names its seed; METER_SEEDS=FIRST-LAST runs others."""
 
 import bisect
 import itertools
@@ -61,6 +62,9 @@ class Building:
     slack_ms: int = 0  # how much time an unflagged month may have wrong
     trouble_slack_ms: int = 0  # and how much more in those times
     marks: list = field(default_factory=list)
+    slips: list = field(default_factory=list)  # entries with a slipped decimal point, made before the right ones
+    repeats: list = field(default_factory=list)  # entries that are made a second time
+    late_exports: list = field(default_factory=list)  # of meters, with the rows that fill their holes after the marks
     starts: dict = field(default_factory=dict)  # of each meter
 
     def live(self):
@@ -116,7 +120,7 @@ class Building:
         self.story.append((name, rhythm, 'readings' if is_counter else 'amounts', flags, times[0], times[-1]))
         kept = self.with_hole(times)
         if is_counter:
-            rows = self.readings(name, supply, kept)
+            rows = self.readings(name, supply, times, kept)
         else:
             following = dict(itertools.pairwise(times))
             rows = [(time, round(supply.kwh_in(time, following[time]), 3)) for time in kept[:-1]]
@@ -135,24 +139,43 @@ class Building:
         self.trouble_slack_ms += 8 * HOUR if times[1] - times[0] < 20 * HOUR else 27 * HOUR
         return times[:first] + times[end:]
 
-    def readings(self, name, supply, times):
+    def readings(self, name, supply, all_times, times):
         def old(time):
             return round(50_000 + supply.kwh_until(time), 3)
 
         if len(times) < 9 or self.dice.random() < 0.4:
             return [(time, old(time)) for time in times]
-        after = self.dice.randrange(3, len(times) - 4)
+        steps = range(3, len(times) - 4)
+        is_filled = len(times) < len(all_times) and self.dice.random() < 0.5
+        after = max(steps, key=lambda n: times[n] - times[n - 1]) if is_filled else self.dice.choice(steps)
         at = self.dice.randrange(times[after - 1] + 1, times[after])
         first = self.dice.choice([0, 120, 66_000 + old(at), 16_000 + old(at)])
-        told = self.dice.choice(['both readings', 'both readings', 'the time', 'nothing'])
-        self.story.append(('replaced', at, first, told))
+        told = 'both readings' if is_filled else self.dice.choice(['both readings', 'both readings', 'the time', 'nothing'])
+        self.story.append(('replaced', at, first, told, 'filled later' * is_filled))
         readings = {'old_last': round(old(at) * 1000), 'new_first': round(first * 1000)} if told == 'both readings' else {}
         if told != 'nothing':
-            self.marks.append({'device': name, 'replaced_ms': at, **readings})
+            self.record_replacement(name, at, readings)
         if not readings:
             self.troubles.append((times[after - 1], times[after]))
             self.trouble_slack_ms += HOUR
-        return [(time, old(time) if time < at else round(first + supply.kwh_in(at, time), 3)) for time in times]
+
+        def rows_at(some):
+            return [(time, old(time) if time < at else round(first + supply.kwh_in(at, time), 3)) for time in some]
+
+        if is_filled:
+            self.late_exports.append((name, rows_at(sorted(set(all_times) - set(times)))))
+        return rows_at(times)
+
+    def record_replacement(self, name, at, readings):
+        errors = [0, -20 * 60_000, HOUR, -DAY, DAY, -7 * DAY] if readings else [0]
+        form = {'device': name, 'replaced_ms': at + self.dice.choice(errors), **readings}
+        self.marks.append(form)
+        if self.dice.random() < 0.5:
+            self.repeats.append({**form, 'replaced_ms': form['replaced_ms'] + (5 * 60_000 if readings else 1)})
+        if readings and self.dice.random() < 0.5:
+            # A tenth of a small first reading is less than a seldom read meter uses, so nothing could tell.
+            member = self.dice.choice(['old_last', 'new_first'] if readings['new_first'] > 1e6 else ['old_last'])
+            self.slips.append({**form, member: form[member] * self.dice.choice([10, 0.1])})
 
 
 @pytest.fixture(scope='module')
@@ -167,13 +190,22 @@ def buildings():
         assert 0.2 < sum(healthy) / len(healthy) < 0.9, 'both kinds of months occur'
         until(lambda: estate.api('sites', 'keeper')['matching'] == len(found), 'the sites are listed')
         for building in found.values():
+            for form in building.slips:
+                assert mark(building.site, **form) == 400, (building.site, form)
             for form in building.marks:
-                assert mark(building.site, **form) == 200
+                assert mark(building.site, **form) == 200, (building.site, form)
         last = found[LAST]
-        assert mark(last.site, 'last', replaced_ms=1) == 200
+        assert mark(last.site, 'last', field='volume_m3') == 200
         until(lambda: len(estate.api(f'meters/{last.site}', 'keeper')['meters']) > len(last.starts), 'the marks are read')
         replaced = {(one.site, form['device']) for one in found.values() for form in one.marks if 'replaced_ms' in form}
-        until(lambda: len(published()) == len(replaced) + 1, 'readers know the replacements')
+        until(lambda: len(published()) == len(replaced), 'readers know the replacements')
+        for building in found.values():
+            for form in building.repeats:
+                assert mark(building.site, **form) == 400, (building.site, form)
+            for name, rows in building.late_exports:
+                import_rows(building.site, rows, '--anyway', '--overlap', 'add', name=name)
+        for kind in ('slips', 'repeats', 'late_exports'):
+            assert any(getattr(one, kind) for one in found.values()), f'{kind} occur'
         yield found
 
 

@@ -87,7 +87,9 @@ class Reader(Browser):
         self.tap('Download CSV')
         file = world.folder / 'profile' / name
         until(file.exists, lambda: f'{name} is saved: {self.text(".download")}')
-        return list(csv.DictReader(file.read_text(encoding='utf-8-sig').splitlines()))
+        rows = list(csv.DictReader(file.read_text(encoding='utf-8-sig').splitlines()))
+        file.unlink()  # The next file of this name would get a number.
+        return rows
 
     def picture(self, name):
         if folder := os.environ.get('SCREENSHOTS'):
@@ -234,7 +236,46 @@ def test_a_night_reaches_over_midnight_by_the_sites_clock(page):
     assert [row['event_time'][11:16] for row in rows if row['event'] == 'doorbell'] == ['23:30', '05:59']
     page.open('logbook/nyc?show=night&period=yesterday', r'1 line[\s\S]*22:00:00')
     page.open('logbook/nyc?period=last_night&dusk=22:00&dawn=21:59&text=front', r'\d lines?')
-    assert ('22:00:00' in page.text('.days')) == (datetime.now(ZONE).hour < 22)
+    assert '22:00:00' in page.text('.days')
+
+
+@pytest.mark.parametrize('width', [390, 1280])
+def test_a_tab_follows_last_night_from_evening_to_morning_and_its_link_does_not(page, width):
+    """The browser's clock is moved to a day of the past, of which the log has all events."""
+    day = datetime.now(ZONE).date() - timedelta(days=8 if width == 390 else 12)
+
+    def at(days, clock):
+        return int(datetime.combine(day + timedelta(days=days), time.fromisoformat(clock), ZONE).timestamp() * 1000)
+
+    def move_clock(ms):
+        page.run(
+            'const to = arguments[0], from = performance.now(); Date.now = () => Math.round(to + performance.now() - from)', ms
+        )
+
+    def await_entry(person):
+        until(lambda: re.findall('Cleaner|Baker', page.text('.logbook')) == [person], lambda: page.text('main'))
+
+    entries = {'Cleaner': at(0, '02:10'), 'Baker': at(1, '04:30')}
+    world.topic('doors', [event('nyc/side', ms, event='badge', result='granted', person_name=who) for who, ms in entries.items()])
+    page.open('logbook/nyc', 'Period', width)
+    try:
+        move_clock(at(0, '22:30'))
+        page.run('const menu = document.querySelector("[name=period]"); menu.value = "last_night"; menu.onchange({target: menu})')
+        await_entry('Cleaner')
+        assert re.fullmatch(r'.*22:00 to .*06:00', page.text('.instants'))
+        assert page.violations() == []
+        page.picture(f'evening-{width}')
+        link = page.driver.current_url
+        assert f'from_ms={at(-1, "22:00")}&to_ms={at(0, "06:00")}' in link
+        move_clock(at(1, '07:00'))
+        await_entry('Baker')
+        page.picture(f'morning-{width}')
+        assert [row['person_name'] for row in page.download('logbook-nyc-all-America-New_York.csv')] == ['Baker']
+    finally:
+        page.driver.get('about:blank')
+    page.driver.get(link)
+    page.shows('Cleaner')
+    assert page.each('[name=period]', 'one.selectedOptions[0].text') == ['As in the link']
 
 
 def test_a_link_keeps_its_zone_at_a_site_without_one(page):
@@ -255,6 +296,9 @@ def test_a_chart_breaks_at_a_gap_spans_its_period_and_answers_a_tap(page):
     assert page.touch_chart(0.35).startswith('20 at ')
     assert page.touch_chart(0.6).startswith('No value at ')
     page.picture('gap')
+    page.open('topics/logged?tab=chart&from=365d', '144 values')
+    assert all(re.fullmatch(r'[A-Z][a-z]+|\d{4}', text) for text in page.each('.times text', 'one.textContent'))
+    page.picture('year')
 
 
 def test_a_room_begins_with_the_values_that_stood_before_its_period(page):
@@ -262,13 +306,17 @@ def test_a_room_begins_with_the_values_that_stood_before_its_period(page):
     sent = [event('nyc/wall', now - 26 * HOUR, temperature_c=14), event('nyc/wall', now - 6 * HOUR, temperature_c=16)]
     sent += [event('nyc/desk', now - n * HOUR, temperature_c=22) for n in range(30, -1, -1)]
     world.topic('climate', [*sorted(sent, key=lambda one: one['timestamp']), event('nyc/valve', now, setpoint_c=21)])
-    for device in ('wall', 'desk', 'valve'):
+    world.topic('climate', [event('nyc/chest', now, temperature_c=-19.8)])
+    for device in ('wall', 'desk', 'valve', 'chest'):
         name(f'nyc/{device}', device.title(), 'Office')
-    page.open('sites/nyc?value=temperature_c&compare=room:Office', r'1 cold room\s+Office\s+16.0 °C[\s\S]*Office 19 °C', 390)
+    page.open('sites/nyc?value=temperature_c&compare=room:Office', r'1 cold room\s+Office\s+19.0 °C[\s\S]*Office 19 °C', 390)
     assert page.touch_chart(0.1).startswith('Office 18 °C')
     page.picture('compare')
+    page.run('document.querySelector(".temperatures").scrollIntoView()')
+    page.picture('rooms')
+    assert page.violations() == []
     rows = page.download('rooms-nyc-America-New_York.csv')
-    assert {row['device']: row['difference'] for row in rows} == {'Desk': '1', 'Wall': '-5'}
+    assert {row['device']: row['difference'] for row in rows} == {'Desk, Wall': '-2', 'Chest': ''}
 
 
 def test_a_muted_device_in_alarm_with_long_names_fits_a_phone(page):

@@ -76,6 +76,8 @@ def test_a_live_meter_opens_on_its_use_and_can_be_marked(page):
     page.examine('meter')
     page.tap('It was replaced')
     fill(page, old_last=528, new_first=1428)
+    page.tap('Save')
+    page.shows(r'changes from [\d,]+\skWh \(in doubt\) to \d+\skWh')
     page.examine('replacement')
     page.tap('Save')
     page.shows(r'60\skWh\s+in \d+ days[^]*The old meter ended at 528\skWh, and the new one began at 1,428\skWh')

@@ -9,7 +9,7 @@ import pytest
 
 from tests.console.campus import DAY, HOUR, import_rows, mark, ms, start_watch
 from tests.support import harness
-from tests.support.estate import estate, until, write_text
+from tests.support.estate import basic, estate, until, write_text
 from tests.support.world import now_ms
 
 
@@ -32,6 +32,14 @@ def meter(site, name, first, days, *flags, **more):
         name=name,
         **more,
     )
+
+
+def swapped_meter(site):
+    """It counts 10 kWh a day. Returns the true entry for its replacement."""
+    rows = [(ms('2025-01-01') + n * DAY, 9000 + 10 * n if n < 10 else 10 * n - 95) for n in range(32)]
+    import_rows(site, rows, '--total', '--anyway')
+    await_meters(site, 1)
+    return {'replaced_ms': ms('2025-01-10T12:00'), 'old_last': 9_095_000, 'new_first': 0}
 
 
 def old_building(site, **meters):
@@ -126,6 +134,51 @@ def test_an_existing_total_needs_no_decision_where_one_meter_ended_as_the_next_b
     assert doubts('gap', '2023-01-01', '2023-08-31') == ['2023-06', '2023-07', '2023-08']
 
 
+@pytest.mark.parametrize(('site', 'first', 'days'), [('whole-month', '2025-03-01', 31), ('mid-month', '2025-03-10', 10)])
+def test_a_meter_counts_again_when_the_one_that_took_over_has_ended(site, first, days):
+    meter(site, 'main', '2025-01-01', 200, '--total')
+    meter(site, 'utility', first, days, '--takes-over', 'main')
+    await_meters(site, 2)
+    assert months(site, '2025-02-01', '2025-05-31') == [(280, False), (310, False), (300, False), (310, False)]
+    assert [one['last_day'] != '' for one in estate.api(f'use/{site}', 'admin')['meters']] == [False, True]
+
+
+def test_a_meter_whose_import_was_undone_is_not_missed():
+    old_building('undone', main=('2025-01-01', 59), wrong=('2025-01-01', 59))
+    meter('undone', 'wrong', '2025-01-01', 59, '--undo')
+    until(lambda: months('undone', '2025-01-01', '2025-02-28') == [(310, False), (280, False)], 'only one counts')
+
+
+def test_a_replacement_is_tried_placed_at_its_jump_and_corrected():
+    told = swapped_meter('tried')
+    early, jump = {**told, 'replaced_ms': ms('2025-01-08'), 'old_last': 9_092_000}, ms('2025-01-11')
+    asked = {'meter': 'tried/main', 'topic': 'energy', **early}
+    trial = estate.api('use/tried', 'keeper', **asked)['trial']
+    assert (trial['replaced_ms'], [(one['label'], one['after']['used']) for one in trial['months']]) == (jump, [('2025-01', 307)])
+    assert 'fit no jump' in estate.api('use/tried', 'keeper', 400, **{**asked, 'old_last': 90_950_000})['error']
+
+    def stored():
+        return estate.api('use/tried', 'admin')['meters'][0]['replacements']
+
+    assert mark('tried', **early) == 200
+    until(lambda: stored() == [{**early, 'replaced_ms': jump}], 'it is at the jump')
+    status, answer = estate.post('acts/meter', basic('keeper'), site='tried', set=True, **id_of('tried', 'main'), **told)
+    assert status == 400 and 'already recorded' in answer['error']
+    for _ in range(2):  # as after a lost answer
+        assert mark('tried', **told, instead_of_ms=jump) == 200
+        until(lambda: stored() == [told], 'it is corrected')
+    assert months('tried', '2025-01-01', '2025-01-31') == [(310, False)]
+
+
+def test_a_file_says_which_figure_is_not_whole():
+    now = now_ms()
+    import_rows('filed', [(now - n * HOUR, 9000 - n) for n in range(24 * 100, -1, -1)], '--total')
+    import_rows('filed', [(now - n * DAY, 500 - n) for n in range(100, 80, -1)], '--beside', name='dead')
+    await_meters('filed', 2)
+    assert 'so far, a meter is missing' in estate.api('use-csv/filed', 'admin')['csv'].splitlines()[-1]
+    assert estate.api('use-csv', 'admin', text='filed')['csv'].endswith('a meter is missing\r\n')
+
+
 def test_gas_and_water_have_a_total_each():
     estate.edgelog('topic', 'create', 'water', '--partitions', '1')
     for name, topic, daily in (('gas', 'energy', 5), ('tap', 'water', 1), ('garden', 'energy', 2)):
@@ -174,9 +227,7 @@ def test_a_replacement_of_a_monthly_meter_is_flagged_until_both_readings_make_it
 
 @pytest.mark.full
 def test_a_replacement_that_the_watcher_does_not_pass_on_is_taken_back():
-    meter('unheard', 'main', '2025-01-01', 31, '--total')
-    await_meters('unheard', 1)
-    told = {'replaced_ms': ms('2025-01-10T12:00'), 'old_last': 1000, 'new_first': 0}
+    told = swapped_meter('unheard')
     assert mark('unheard', **told) == 200
 
     def replacements():
@@ -185,7 +236,7 @@ def test_a_replacement_that_the_watcher_does_not_pass_on_is_taken_back():
     until(lambda: replacements() == [told], 'the console has it')
     estate.watch.child.send_signal(signal.SIGSTOP)
     try:
-        assert mark('unheard', **{**told, 'old_last': 2000}) == 503
+        assert mark('unheard', **{**told, 'old_last': 9_096_000}) == 503
     finally:
         estate.watch.child.send_signal(signal.SIGCONT)
     until(lambda: replacements() == [told], 'the earlier readings are back')
@@ -264,8 +315,6 @@ def test_imported_thermometers_are_listed_for_those_who_see_their_site_and_topic
 
 def test_the_watcher_passes_replacements_on_again_if_their_topic_is_deleted():
     """It comes last, because undone imports then count again."""
-    meter('again', 'main', '2025-01-01', 31, '--total')
-    await_meters('again', 1)
-    assert mark('again', replaced_ms=1234567) == 200
+    assert mark('again', **{**swapped_meter('again'), 'new_first': 1234}) == 200
     estate.edgelog('topic', 'delete', 'edgelog.undone', '--yes')
-    until(lambda: '1234567' in estate.run('consume', 'edgelog.undone', '--from', 'start').stdout, 'readers know it again')
+    until(lambda: '1234}' in estate.run('consume', 'edgelog.undone', '--from', 'start').stdout, 'readers know it again')

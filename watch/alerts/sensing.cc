@@ -5,9 +5,21 @@
 
 #include "common/base/hash.h"
 #include "common/json/repeats.h"
+#include "ops/devices/whole_device.h"
 #include "ops/model/format.h"
 
 namespace edgelog::ops::watch {
+namespace {
+
+// The list of devices has no word on a key before its first event, so that event must tell whose key it is.
+bool is_of_new_device(const DeviceRule& rule, const KeyOwners& owners, std::string_view key, std::string_view topic,
+                      std::span<const json::Field> fields) {
+  if (rule.is_for_doors() || key == rule.devices || owners.device_of(rule.site, key)) return false;
+  const std::size_t bytes = device_name_bytes(key.substr(rule.site.size() + 1), topic, fields);
+  return bytes == 0 || rule.site.size() + 1 + bytes > rule.devices.size();
+}
+
+}  // namespace
 
 bool has_rule_for(const RuleMatches& rules, std::string_view key, std::string_view field) {
   return std::ranges::any_of(rules, [&](const Rules::Entry* entry) {
@@ -90,7 +102,10 @@ void Sensing::read(const EventView& event, const Origin& read_from, const Presen
   json::take_repeated(fields_);
   // A site's name may begin with that of another.
   std::erase_if(rules, [&](const Rules::Entry* entry) {
-    return entry->rule.of_caretaker() && entry->rule.site != attribution_of(sites, event).site;
+    const DeviceRule& rule = entry->rule;
+    return rule.of_caretaker() &&
+           (rule.site != attribution_of(sites, event).site ||
+            is_of_new_device(rule, table_.rules.owners(), event.key(), read_from.topic, fields_));
   });
   const Origin origin = origin_of(event, read_from, sites);
   const Sighting seen{event, origin, now, emit};

@@ -55,6 +55,16 @@ TEST(Fleet, TheEtaCountsWhatStillArrives) {
   EXPECT_TRUE(agent_after({{noon - 10'000, 9000, 0}, {noon, 10'000, 500}}).stalled());
 }
 
+TEST(Fleet, TwoHeartbeatsInAMomentMakeNoRate) {
+  EXPECT_EQ(agent_after({{noon - 90, 0, 0}, {noon, 5, 5}}).flow.sent_per_s, 1);
+  Fleet fleet;
+  for (const auto& [seen_ms, events] : {std::pair{noon - 7000, 0}, {noon, 2}})
+    fleet.add(event_of(fmt::format(R"({{"online":true,"since_ms":1,"seen_ms":{0},"pulse_ms":900000,"streams":[)"
+                                   R"({{"topic":"doors","newest":{1},"acknowledged":{1},"backlog":0}}]}})",
+                                   seen_ms, events)));
+  EXPECT_EQ(fleet.agents(noon).at(0).flow.sent_per_s, 0) << "it would stand for the quarter of an hour of its pulse";
+}
+
 TEST(Fleet, NoRateSpansAnOutage) {
   const Agent agent = agent_after({{noon - 3'600'000, 0, 0}, {noon, 9000, 10, noon - 5000}});
   EXPECT_EQ(agent.flow.sent_per_s, unknown);
