@@ -40,13 +40,13 @@ void put_changed_months(Document& out, const use::Calendar& months, const use::M
                         const use::MeterUse& after) {
   std::vector<std::size_t> changed;
   for (std::size_t i = 0; i < months.spans.size(); ++i) {
-    const use::Total one = total_of({&before, 1}, i), other = total_of({&after, 1}, i);
+    const use::Total one = use::total_of({&before, 1}, i), other = use::total_of({&after, 1}, i);
     if (one.used != other.used || one.in_doubt != other.in_doubt) changed.push_back(i);
   }
   out.put_rows("months", changed, [&](std::size_t i) {
     out.put("label", months.labels[i]);
-    put_total(out, "before", total_of({&before, 1}, i));
-    put_total(out, "after", total_of({&after, 1}, i));
+    put_total(out, "before", use::total_of({&before, 1}, i));
+    put_total(out, "after", use::total_of({&after, 1}, i));
   });
 }
 

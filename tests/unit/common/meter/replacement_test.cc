@@ -2,7 +2,7 @@
 
 #include "common/meter/placement.h"
 
-namespace edgelog::meter {
+namespace edgelog::meter::replacing {
 namespace {
 
 constexpr std::int64_t minute_ms = 60'000, hour_ms = 60 * minute_ms, day_ms = 24 * hour_ms;
@@ -91,4 +91,4 @@ TEST(Replacement, TwoBetweenTheSameReadingsBothCount) {
 }
 
 }  // namespace
-}  // namespace edgelog::meter
+}  // namespace edgelog::meter::replacing
