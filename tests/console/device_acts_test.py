@@ -28,10 +28,8 @@ def test_a_limit_is_tried_at_once_and_stays_with_its_device():
     form = {'key': 'north/canteen', 'field': 'temperature_c', 'test': 'below'}
     assert 'already beyond' in act('limit', **form, limit=15)
     (limit,) = until(lambda: page_of('canteen')['limits'], 'the limit is read')
-    assert [[v.get('beyond') for v in page_of(name)['devices'][0]['values']] for name in ('canteen', 'canteen/freezer')] == [
-        ['temperature_c below 15'],
-        [None],
-    ]
+    values = [v for name in ('canteen', 'canteen/freezer') for v in page_of(name)['devices'][0]['values']]
+    assert [(v['key'], v['beyond']) for v in values if 'beyond' in v] == [('north/canteen', 'temperature_c below 15')]
     report(**{'canteen/freezer': -21, 'canteen/new fridge': 4, 'canteen': 13})
     until(lambda: page_of('canteen')['devices'][0]['alarms'], 'the canteen is cold')
     history = estate.api('alerts', 'admin', values=1, text='below')['alerts']
