@@ -146,7 +146,7 @@ class Building:
         if len(times) < 9 or self.dice.random() < 0.4:
             return [(time, old(time)) for time in times]
         steps = range(3, len(times) - 4)
-        is_filled = len(times) < len(all_times) and self.dice.random() < 0.5
+        is_filled = len(times) < len(all_times) and self.dice.random() < 0.8
         after = max(steps, key=lambda n: times[n] - times[n - 1]) if is_filled else self.dice.choice(steps)
         at = self.dice.randrange(times[after - 1] + 1, times[after])
         first = self.dice.choice([0, 120, 66_000 + old(at), 16_000 + old(at)])
@@ -188,6 +188,8 @@ def buildings():
         found = {seed: Building(f'seed-{seed}', random.Random(seed)).live() for seed in range(FIRST, LAST + 1)}
         healthy = [one.is_healthy(*span) for one in found.values() for span in MONTHS.values()]
         assert 0.2 < sum(healthy) / len(healthy) < 0.9, 'both kinds of months occur'
+        for kind in ('slips', 'repeats', 'late_exports'):
+            assert any(getattr(one, kind) for one in found.values()), f'{kind} occur'
         until(lambda: estate.api('sites', 'keeper')['matching'] == len(found), 'the sites are listed')
         for building in found.values():
             for form in building.slips:
@@ -204,8 +206,6 @@ def buildings():
                 assert mark(building.site, **form) == 400, (building.site, form)
             for name, rows in building.late_exports:
                 import_rows(building.site, rows, '--anyway', '--overlap', 'add', name=name)
-        for kind in ('slips', 'repeats', 'late_exports'):
-            assert any(getattr(one, kind) for one in found.values()), f'{kind} occur'
         yield found
 
 

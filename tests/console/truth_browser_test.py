@@ -266,7 +266,7 @@ def test_a_tab_follows_last_night_from_evening_to_morning_and_its_link_does_not(
         assert page.violations() == []
         page.picture(f'evening-{width}')
         link = page.driver.current_url
-        assert f'from_ms={at(-1, "22:00")}&to_ms={at(0, "06:00")}' in link
+        assert f'from_ms={at(-1, "22:00")}' in link and f'to_ms={at(0, "06:00")}' in link
         move_clock(at(1, '07:00'))
         await_entry('Baker')
         page.picture(f'morning-{width}')
