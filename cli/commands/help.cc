@@ -25,7 +25,7 @@ constexpr std::array<HelpSection, 10> help_sections{{
     {"Set up and back up", "setup,agent invite,user add,backup,restore"},
     {"A pipeline in one folder", "test,plan,apply,pull"},
     {"Sites and their agents", "site,agent,fleet"},
-    {"Find losses, and correct the past", "losses,replay,erase"},
+    {"Find losses, and correct the past", "losses,replay,recompute,erase"},
     {"Devices and alerts", "device,send,alert"},
     {"Topics and consumers", "topic,produce,import,group"},
     {"The lake", "lake"},

@@ -10,6 +10,7 @@
 #include <optional>
 
 #include "cli/commands/call.h"
+#include "cli/commands/recompute.h"
 #include "common/config/quantity.h"
 #include "ops/adapters/machine.h"
 #include "ops/adapters/site_zones.h"
@@ -150,6 +151,7 @@ std::vector<Command> query_commands() {
       R"("SELECT site, sum(consumption(energy_wh)) / 1000 AS kwh FROM energy GROUP BY site" --from 7d)",
       R"("SELECT tenant, avg(temperature_c) AS mean_c FROM climate JOIN rooms USING (key) GROUP BY 1" --table rooms)",
       R"("SELECT key, temperature_c FROM climate WHERE temperature_c > 26" --from 1h --save too-warm.toml)"}},
+    recompute_command(),
   };
 }
 // clang-format on

@@ -11,7 +11,9 @@
 #include "ops/adapters/terminal.h"
 #include "ops/erase/finder.h"
 #include "ops/kafka/groups.h"
+#include "ops/kafka/recomputations.h"
 #include "ops/kafka/topics.h"
+#include "ops/kafka/undone.h"
 #include "ops/model/format.h"
 
 namespace edgelog::ops::erasing {
@@ -36,7 +38,7 @@ struct StalePeriod {
 // What the checkpoints of all tasks of a query say (docs/internals/formats.md, "Queries").
 struct QueryProgress {
   std::int64_t obeyed = INT64_MAX, stale_at = -1, began = INT64_MAX;
-  StalePeriod stale = {};
+  StalePeriod stale = {}, uncorrected = {};
   bool is_dirty = false, is_outdated = false, has_windows = false, joins = false, has_instance = false;
   TopicNames tables = {};
   std::vector<Position> positions = {};
@@ -44,6 +46,7 @@ struct QueryProgress {
   void add(const json::Object& stored) {
     obeyed = std::min(obeyed, stored.integer("obeyed"));
     stale.add({stored.integer("stale_from"), stored.integer("stale_to")});
+    uncorrected.add({stored.integer("unknown_from"), stored.integer("unknown_to")});
     stale_at = std::max(stale_at, stored.integer("stale_at"));
     began = std::min(began, stored.integer("began"));
     is_dirty |= stored.has("dirty");
@@ -85,6 +88,11 @@ class QueryWait {
   QueryWait(Cluster& cluster, const cli::Lakes& lakes, const Withdrawal& withdrawal, Duration timeout)
       : cluster_(cluster), lakes_(lakes), withdrawal_(withdrawal), deadline_(io::boottime_now() + timeout) {}
 
+  void await_recomputation_of(std::string query, std::int64_t obeyed) {
+    recomputed_ = std::move(query);
+    recomputed_at_ = obeyed;
+  }
+
   Result<std::vector<QueryOutcome>> run() {
     TRY(find_queries());
     std::vector<QueryOutcome> outcomes;
@@ -103,10 +111,11 @@ class QueryWait {
       auto progress = TAKE(read_query_progress(cluster_, link.name));
       TopicNames inputs = progress.tables;
       inputs.insert(link.from.begin(), link.from.end());
+      if (progress.joins) inputs.insert(tables_topic_of(link.name));
       all.push_back({link, std::move(progress), std::move(inputs)});
     }
     TopicNames reached(withdrawal_.topics.begin(), withdrawal_.topics.end());
-    const auto is_reached = [&](const AwaitedQuery& query) { return query.reads_any(reached); };
+    const auto is_reached = [&](const AwaitedQuery& query) { return query.reads_any(reached) || query.link.name == recomputed_; };
     for (auto next = std::ranges::find_if(all, is_reached); next != all.end();
          next = std::ranges::find_if(all, is_reached)) {
       reached.insert(next->link.to);
@@ -157,7 +166,7 @@ class QueryWait {
 
   Result<Goal> goal_of(const AwaitedQuery& query, const ChainState& state) {
     const auto entries = TAKE(read_undone_entries(cluster_));
-    Goal goal;
+    Goal goal{.obeyed = recomputed_at_};
     for (const ListedEntry& listed : entries)
       if (state.origins.contains(listed.entry.topic) || listed.entry.topic == query.link.to) add_to_goal(listed, goal);
     for (const std::string& topic : query.link.from) {
@@ -198,29 +207,28 @@ class QueryWait {
         return std::string("it goes on by itself unless `edgelog status` shows a fault; repeat this command later");
       show_progress(fmt::format("Waiting for the query {} to compute its results again", name));
     }
+    if (goal.obeyed > 0 && recomputed_.empty() && !query.progress.uncorrected.empty())
+      return std::string(
+          "the rows that its lookup tables had are not known; run the `edgelog recompute` that `edgelog status` shows, "
+          "and repeat this command");
     return std::string(goal.awaits_lake ? "it waits for a lake to obey; repeat this command once that lake runs" : "");
   }
 
-  // Only the events themselves tell which results of a query with tables, or without windows, depend on them.
-  StalePeriod beyond_log(const QueryProgress& progress, const std::string& topic, const Goal& goal,
-                         std::int64_t log_from) const {
+  // Only the events themselves tell which results of a query without windows depend on them.
+  static StalePeriod beyond_log(const std::string& topic, const Goal& goal, std::int64_t log_from) {
     StalePeriod stale;
-    if (!withdrawal_.import.empty()) {
-      if (progress.joins && progress.has_windows && log_from > withdrawal_.imported_ms) stale = {0, log_from};
-    } else if (progress.joins || !progress.has_windows) {
-      for (const ListedEntry& listed : goal.entries)
-        if (listed.entry.kind == UndoneEntry::Kind::period && listed.entry.topic == topic)
-          stale.add({listed.entry.from_ms, std::min(listed.entry.to_ms, log_from)});
-    }
+    for (const ListedEntry& listed : goal.entries)
+      if (listed.entry.kind == UndoneEntry::Kind::period && listed.entry.topic == topic)
+        stale.add({listed.entry.from_ms, std::min(listed.entry.to_ms, log_from)});
     return stale;
   }
 
   // No query hears of events that neither the log nor a lake has.
   Result<StalePeriod> beyond_reach(const AwaitedQuery& query, const std::string& topic, const Goal& goal) {
+    if (!withdrawal_.import.empty()) return StalePeriod{};
     const auto partitions = TAKE(read_partitions(cluster_, topic));
     const std::int64_t log_from = log_complete_since_ms(cluster_, partitions);
-    StalePeriod stale = beyond_log(query.progress, topic, goal, log_from);
-    if (!withdrawal_.import.empty()) return stale;
+    StalePeriod stale = query.progress.has_windows ? StalePeriod{} : beyond_log(topic, goal, log_from);
     if (query.progress.began > log_from && lakes_.with_table(topic).empty()) return stale;
     const lake::Selection selection{.from_ms = std::max<std::int64_t>(withdrawal_.from_ms, 1),
                                     .to_ms = withdrawal_.to_ms};
@@ -281,9 +289,11 @@ class QueryWait {
     const auto obstacle =
         TAKE(state.waits_for.empty() ? await(query, goal)
                                      : Result<std::string>("it waits for the query " + state.waits_for));
-    if (goal.obeyed > 0 && obstacle.empty()) TRY(hide_results_of(query, goal, state.stale));
-    const auto stale = TAKE(stale_results_of(query, goal));
-    state.stale.add(stale);
+    if (recomputed_.empty()) {
+      if (goal.obeyed > 0 && obstacle.empty()) TRY(hide_results_of(query, goal, state.stale));
+      const auto stale = TAKE(stale_results_of(query, goal));
+      state.stale.add(stale);
+    }
     ChainState& passed = chains_[query.link.to];
     passed.origins.merge(state.origins);
     passed.stale.add(state.stale);
@@ -297,6 +307,8 @@ class QueryWait {
   const cli::Lakes& lakes_;
   const Withdrawal& withdrawal_;
   const Instant begun_ = io::boottime_now(), deadline_;
+  std::string recomputed_;
+  std::int64_t recomputed_at_ = 0;
   std::vector<AwaitedQuery> waiting_;
   std::map<std::string, ChainState> chains_;  // by the topics of the queries that have had their turn
 };
@@ -308,6 +320,15 @@ Result<std::vector<QueryOutcome>> await_queries(Cluster& cluster, cli::Lakes& la
   if (lakes.queries().empty()) return std::vector<QueryOutcome>();
   TRY(release_lake_periods(cluster, lakes));
   return QueryWait(cluster, lakes, withdrawal, timeout).run();
+}
+
+Result<std::vector<QueryOutcome>> await_recomputation(Cluster& cluster, const cli::Lakes& lakes, const std::string& query,
+                                                      Duration timeout) {
+  const auto list = TAKE(whole_log(cluster, undone_topic));
+  const Withdrawal nothing;
+  QueryWait wait(cluster, lakes, nothing, timeout);
+  wait.await_recomputation_of(query, list.at(0).to);
+  return wait.run();
 }
 
 }  // namespace edgelog::ops::erasing

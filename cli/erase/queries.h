@@ -48,5 +48,8 @@ struct QueryOutcome {
 // the events (queries_results.h). Repeating it changes nothing.
 Result<std::vector<QueryOutcome>> await_queries(Cluster& cluster, cli::Lakes& lakes, const Withdrawal& withdrawal,
                                                 Duration timeout);
+// The same after `edgelog recompute`, for that query and those behind it. Their goal is the end of edgelog.undone.
+Result<std::vector<QueryOutcome>> await_recomputation(Cluster& cluster, const cli::Lakes& lakes, const std::string& query,
+                                                      Duration timeout);
 
 }  // namespace edgelog::ops::erasing

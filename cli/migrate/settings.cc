@@ -10,6 +10,7 @@
 #include "ops/kafka/compaction.h"
 #include "ops/kafka/follower.h"
 #include "ops/kafka/places.h"
+#include "ops/kafka/recomputations.h"
 #include "ops/kafka/replays.h"
 #include "ops/kafka/table_writer.h"
 #include "ops/kafka/workers.h"
@@ -34,6 +35,7 @@ constexpr std::array setting_kinds{
     SettingKind{undone_topic, expiry_mark_prefix, "retention mark"},
     SettingKind{undone_topic, erased_places_prefix, ""},
     SettingKind{undone_topic, replay_prefix, ""},
+    SettingKind{undone_topic, recompute_prefix, ""},
     SettingKind{undone_topic, "", "undone import"},
     SettingKind{lake::erasures_topic, "", "erasure request"},
     SettingKind{watch_topic, "import/", "import"},

@@ -60,6 +60,14 @@ bool is_beyond_wildcards(std::string_view topic, Operation operation) {
   return audit::is_trail(topic) || (topic == announcements_topic && !only_looks);
 }
 
+// These topics keep the former rows of a query's lookup tables, such as the names of former tenants.
+constexpr std::string_view tables_prefix = "edgelog.tables.";
+
+bool is_use_of_tables(Operation operation, Resource resource, std::string_view name) {
+  return resource == Resource::topic && name.starts_with(tables_prefix) &&
+         (operation == Operation::read || operation == Operation::write);
+}
+
 // Without these two topics, a reader would miss the lake's rows, or count an import that was undone.
 bool every_reader_needs(Operation operation, Resource resource, std::string_view name) {
   return resource == Resource::topic && (name == announcements_topic || name == "edgelog.undone") &&
@@ -108,10 +116,18 @@ void Acls::visit_covering(std::string_view principal, Resource resource, std::st
   }
 }
 
-// A1, A9, A10
+// A1, A9, A10, A11
 bool Acls::allows(const Who& who, Operation operation, Resource resource, std::string_view name) const {
   const bool by_name_only = resource == Resource::topic && is_beyond_wildcards(name, operation) &&
                             !allows(who, Operation::alter, Resource::cluster, cluster_name);
+  const bool hides_tables = is_use_of_tables(operation, resource, name) &&
+                            !allows(who, Operation::alter, Resource::cluster, cluster_name) &&
+                            !allows(who, Operation::write, Resource::transactional_id,
+                                    "edgelog-streams." + std::string(name.substr(tables_prefix.size())));
+  const auto counts = [&](const Acl& acl) {
+    if (by_name_only) return acl.pattern == Pattern::literal && acl.name == name && acl.principal != any_user;
+    return !hides_tables || acl.name.starts_with(tables_prefix);
+  };
   bool allowed = false, denied = false;
   for (const std::string_view principal : {who.principal, any_user}) {
     if (every_reader_needs(operation, resource, name))
@@ -119,10 +135,8 @@ bool Acls::allows(const Who& who, Operation operation, Resource resource, std::s
           has_topic_to_read(all_.lower_bound(Place{principal, resource, {}, {}}), all_.end(), principal, who.host);
     visit_covering(principal, resource, name, [&](const Acl& acl) {
       if (!covers_operation(acl, operation) || !covers_host(acl, who.host)) return;
-      if (acl.permission != Permission::allow)
-        denied = true;
-      else if (!by_name_only || (acl.pattern == Pattern::literal && acl.name == name && principal != any_user))
-        allowed = true;
+      denied |= acl.permission != Permission::allow;
+      allowed |= acl.permission == Permission::allow && counts(acl);
     });
   }
   return allowed && !denied;

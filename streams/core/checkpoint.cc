@@ -10,7 +10,7 @@
 namespace edgelog::streams {
 namespace {
 
-constexpr std::array<std::pair<std::string_view, std::int64_t Checkpoint::*>, 40> checkpoint_numbers{{
+constexpr std::array<std::pair<std::string_view, std::int64_t Checkpoint::*>, 43> checkpoint_numbers{{
     {"back", &Checkpoint::back},
     {"origin", &Checkpoint::origin},
     {"from", &Checkpoint::from},
@@ -51,10 +51,13 @@ constexpr std::array<std::pair<std::string_view, std::int64_t Checkpoint::*>, 40
     {"stale_to", &Checkpoint::stale_to},
     {"stale_at", &Checkpoint::stale_at},
     {"replayed", &Checkpoint::replayed},
+    {"erased_until", &Checkpoint::erased_until},
+    {"unknown_from", &Checkpoint::unknown_from},
+    {"unknown_to", &Checkpoint::unknown_to},
 }};
 
 // None of them needs escapes: they have only the characters of topics, queries, time zones and lists of plain names.
-constexpr std::array<std::pair<std::string_view, std::string Checkpoint::*>, 9> checkpoint_texts{{
+constexpr std::array<std::pair<std::string_view, std::string Checkpoint::*>, 10> checkpoint_texts{{
     {"origins", &Checkpoint::origins},
     {"carried", &Checkpoint::carried},
     {"backlog", &Checkpoint::backlog},
@@ -64,6 +67,7 @@ constexpr std::array<std::pair<std::string_view, std::string Checkpoint::*>, 9> 
     {"doubts", &Checkpoint::doubts},
     {"heard", &Checkpoint::heard},
     {"tables", &Checkpoint::tables},
+    {"zone", &Checkpoint::zone},
 }};
 
 // Also takes the separator after the number.

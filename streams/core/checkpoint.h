@@ -34,11 +34,12 @@ struct Checkpoint {
   std::int64_t edition = 0;  // greater than that of each topic that the query no longer reads; 0: written before 0.9
   enum Rules : std::int64_t { unstated, lenient, strict };
   std::int64_t rules = unstated;  // Query::strict; unstated before version 0.10
+  std::string zone = {};          // Query::clock_zone(); empty before version 0.11
   // The records that made `dirty` are at this offset or later, and so tell which sites need the correction. -1: all do.
   std::int64_t late_from = -1;
   // The dirty windows in this range are computed for all keys, and their results are no news.
   Millis redo_from = 0, redo_to = 0;
-  // Those in this range have lost records, or gained replayed ones. Only the keys that depend on those are computed.
+  // Those in this range have lost records, gained replayed ones, or were named by `edgelog recompute`.
   Millis undo_from = 0, undo_to = 0;
   Millis partial = no_time;  // Earlier windows lost records while they were open, so they get no further result.
   Millis began = 0;          // when the query first ran; 0: unknown
@@ -55,6 +56,8 @@ struct Checkpoint {
   Millis stale_from = 0, stale_to = 0;  // Results with these times could not be computed again.
   std::int64_t stale_at = 0;            // where the list ended when that last happened
   std::string tables = {};              // the topic of each table, or nothing for a file, each followed by a comma
+  Millis erased_until = no_time;        // With `alarm`: the open windows before this one have lost erased records.
+  Millis unknown_from = 0, unknown_to = 0;  // These windows lack a correction, since their tables are not known.
   std::int64_t replayed = 0;            // the id of the last request of `edgelog replay` that is finished
 
   // For the queries that read this one's results; see core/chain.h.
@@ -65,7 +68,7 @@ struct Checkpoint {
   std::int64_t home = 0;                // Environment::home of the service that has the query's file
 
   // For `edgelog lake erase`.
-  Millis back = 0;           // how long before its window a record can still shape a result
+  Millis back = 0;           // how long before its window a record can still put a value into a result
   std::string carried = {};  // the result columns that come from a table or previous(), with commas; * may be any
   std::string origins = {};  // the result columns that carry fields of this topic; see sql/field_origins.h
 

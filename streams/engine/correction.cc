@@ -2,22 +2,15 @@
 
 #include <fmt/format.h>
 
-#include <numeric>
-
 #include "common/text/iso8601.h"
 #include "streams/query/reach.h"
 
 namespace edgelog::streams {
 
-std::uint32_t position_mark(const std::vector<std::int64_t>& offsets) {
-  return std::max(static_cast<std::uint32_t>(std::reduce(offsets.begin(), offsets.end())), 1U);
-}
-
 Correction::Correction(Evaluator& evaluator, Ranges windows, Millis empty_from, const std::string& directory)
     : evaluator_(evaluator),
       query_(evaluator.query()),
       pending_(std::move(windows)),
-      directory_(directory),
       store_(query_, directory) {
   store_.run_empty_from(empty_from);
   // An empty store has nothing to read or to keep, so this cannot fail.
@@ -30,19 +23,17 @@ Status Correction::take_written(const Output& result) {
 }
 
 // A bad record became a dead letter when it was first read, unless the query has begun in the lake.
-Status Correction::take_row(const Event& event, std::size_t source, bool started, bool is_late, bool& usable) {
+Status Correction::take_row(const Event& event, std::size_t source, bool started, bool& usable) {
   const auto row = evaluator_.decode(event, source);
   usable = static_cast<bool>(row);
   if (!row && redo_.has(event.time) && rejected_++ == 0) first_rejection_ = row.error().what;
   if (!row) return Ok{};
   if (histories_) histories_->note_readings(*row);
   if (row->unrelated) return Ok{};
-  const Millis pane = query_.windows.pane_of(event.time);
-  if (earlier_ && !is_late) TRY(earlier_->add(pane, *row, started));
-  return store_.add(pane, *row, started);
+  return store_.add(query_.windows.pane_of(event.time), *row, started);
 }
 
-Status Correction::take(const Event& event, std::int64_t origin, Millis now, std::int64_t edited, bool is_late) {
+Status Correction::take(const Event& event, std::int64_t origin, Millis now, std::int64_t edited) {
   const bool before_edit = event.offset < edited && event.offset >= origin && event.value;
   const bool has_time = evaluator_.time_fault(event, now).empty();
   const bool started = event.time >= query_.start && event.offset >= origin;
@@ -52,22 +43,10 @@ Status Correction::take(const Event& event, std::int64_t origin, Millis now, std
     const Range reached = windows_reached(query_, source, event.time);
     if (!pending_.overlaps(reached)) continue;
     bool usable = has_time && (started || source.reads_before_start());
-    if (usable) TRY(take_row(event, i, started, is_late, usable));
+    if (usable) TRY(take_row(event, i, started, usable));
     if (!usable && before_edit) unusable_.add({reached.from, reached.to - source.silence});
   }
-  if (earlier_) TRY(earlier_->relieve());
   return store_.relieve();
-}
-
-Status Correction::take_withdrawn(const Event& event, std::int64_t origin, Millis now) {
-  if (!earlier_ || !evaluator_.time_fault(event, now).empty()) return Ok{};
-  const bool started = event.time >= query_.start && event.offset >= origin;
-  std::string fault;
-  TRY(evaluator_.decode_for_all(event, started, fault, [&](const StoredRow& row) -> Status {
-    if (!pending_.overlaps(windows_reached(query_, query_.sources[row.source], event.time))) return Ok{};
-    return earlier_->add(query_.windows.pane_of(event.time), row, started);
-  }));
-  return earlier_->relieve();
 }
 
 void Correction::allow_for(Expiry expiry, bool by_site) {
@@ -75,16 +54,9 @@ void Correction::allow_for(Expiry expiry, bool by_site) {
   if (by_site) late_.emplace().of_all.add(redo_);
 }
 
-void Correction::redo(Range windows, Range anew) {
-  anew_.add(anew);
+void Correction::redo(Range windows) {
   redo_ = windows;
   causes_.past.add(windows);
-}
-
-void Correction::keep_to_dependent_keys(std::uint32_t late_from) {
-  late_from_ = late_from;
-  earlier_.emplace(query_, directory_).run_empty_from(store_.empty_from());
-  static_cast<void>(earlier_->drop_before(pending_.first_from(no_time).value_or(no_time)));
 }
 
 std::string Correction::unusable_records() const {
@@ -129,19 +101,7 @@ void Correction::report_doubt(const std::string& site, Range windows, bool is_wr
   evaluator_.outbox().doubts.push_back({windows, site});
 }
 
-// A result that has counted some of the late records already may have to return to what it was without them.
-Status Correction::note_baseline(Millis window) {
-  TRY(evaluator_.note_baseline(*earlier_, store_, window));
-  return store_.written().read(window, [&](std::string_view key, std::uint32_t basis) {
-    if (basis != 0 && static_cast<std::int32_t>(basis - late_from_) > 0)
-      store_.baseline().add({std::string(key), "unlike any result", window});
-  });
-}
-
 Status Correction::correct_whole(Millis window) {
-  // A window without rows has no result, whatever the tables say.
-  if (earlier_ && !anew_.overlaps({window, window + 1}) && store_.next_to_run(window) == window)
-    TRY(note_baseline(window));
   if (!late_ || late_->of_all.overlaps({window, window + 1}) || evaluator_.may_start_window(store_, window))
     return evaluator_.correct_window(store_, window, {});
   return evaluator_.correct_window(store_, window, [&](std::string_view key) { return late_->concerns(key, window); });
@@ -203,7 +163,6 @@ Result<bool> Correction::correct_next() {
     const std::size_t first = evaluator_.outbox().results.size();
     TRY(correct_sites(*window));
     causes_.mark(evaluator_.outbox().results, first, *window);  // S17
-    if (earlier_) TRY(earlier_->drop_before(query_.windows.next(*window)));
     pending_.take({*window, query_.windows.next(*window)});
     TRY(store_.drop_before(query_.windows.next(*window)));
     return true;

@@ -39,6 +39,10 @@ std::vector<meter::Step> steps_of(std::span<const StoredRow> rows, const Source&
   std::vector<meter::Step> found = meter::steps_of(readings, first_own, source.declared[field].name, replacements);
   if (found.size() == rows.size()) return found;
   std::vector<meter::Step> steps(rows.size());
+  // Once the meter has a reading, the step to its next one includes the amounts in between.
+  if (const auto amount = source.amounts.find(field); amount != source.amounts.end() && first_own == 0)
+    for (std::size_t i = 0; i < (places.empty() ? rows.size() : places.front()); ++i)
+      steps[i].used = counter_reading(rows[i], amount->second);
   for (std::size_t i = 0; i < found.size(); ++i) steps[places[i]] = found[i];
   return steps;
 }

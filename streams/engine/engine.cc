@@ -44,7 +44,9 @@ Engine::Engine(Evaluator& evaluator, const std::vector<Checkpoint>& checkpoints,
     partial_ = std::max(partial_, checkpoint.partial);
     redo_ = hull_of(redo_, {checkpoint.redo_from, checkpoint.redo_to});
     undo_ = hull_of(undo_, {checkpoint.undo_from, checkpoint.undo_to});
+    erased_until_ = std::max(erased_until_, checkpoint.erased_until);
   }
+  if (windows_ && erased_until_ > open_) with_erased_.emplace(query_, directory);
   // An empty store has nothing to read or to keep, so this cannot fail.
   if (windows_) static_cast<void>(keep_from(std::max({open_, partial_, first_window_from(windows_, query_.start)})));
   Millis first = end_of_time;
@@ -207,6 +209,7 @@ Status Engine::keep_row(Arrival& arrival, const StoredRow& row, Millis pane, Ran
   }
   if (backlog_ != nullptr && !backlog_->keeps(reached.from)) return Ok{};
   has_new_rows_ = true;
+  if (with_erased_) TRY(keep_with_erased(row, reached, arrival.started));
   return store_.add(pane, row, arrival.started);
 }
 
@@ -282,6 +285,7 @@ Result<bool> Engine::close_next() {
   const std::size_t first = evaluator_.outbox().results.size();
   TRY(evaluator_.run_window(store_, next));
   open_causes_.mark(evaluator_.outbox().results, first, next);
+  TRY(mute_spared_alarms(first, next, end_of_time));
   TRY(open_from(windows_.next(next)));
   TRY(make_room());
   return true;
@@ -314,7 +318,6 @@ Result<bool> Engine::correct_next() {
   }
   late_sites_ = {};
   late_causes_ = {};
-  store_.windows_with_baseline().clear();
   return false;
 }
 
@@ -334,9 +337,11 @@ Result<bool> Engine::preview_next() {
   Millis known_until = no_time;
   for (const Input& input : inputs_) known_until = std::max(known_until, input.time + 1);
   const std::size_t first = evaluator_.outbox().results.size();
-  TRY(evaluator_.run_early(store_, window, std::min(known_until, end_of_time - 1)));
+  known_until = std::min(known_until, end_of_time - 1);
+  TRY(evaluator_.run_early(store_, window, known_until));
   open_causes_.mark(evaluator_.outbox().results, first, window);
   for (Output& result : std::span(evaluator_.outbox().results).subspan(first)) result.again |= are_previews_muted_;
+  TRY(mute_spared_alarms(first, window, known_until));
   TRY(make_room());
   return true;
 }
@@ -344,6 +349,8 @@ Result<bool> Engine::preview_next() {
 Status Engine::open_from(Millis window) {
   if (window <= open_) return Ok{};
   open_ = window;
+  if (open_ >= erased_until_) with_erased_.reset();
+  if (with_erased_) TRY(with_erased_->drop_before(window));
   open_causes_.past.take({no_time, window});
   open_causes_.news.of_all.take({no_time, window});
   for (Input& input : inputs_) {
@@ -369,6 +376,7 @@ Checkpoint Engine::checkpoint(std::size_t index) const {
   checkpoint.redo_to = redo_.to;
   checkpoint.undo_from = undo_.from;
   checkpoint.undo_to = undo_.to;
+  checkpoint.erased_until = erased_until_ > open_ ? erased_until_ : no_time;
   checkpoint.first = store_.empty_from() == end_of_time ? no_time : store_.empty_from();
   return checkpoint;
 }

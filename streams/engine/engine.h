@@ -3,6 +3,7 @@
 // the tests and a task drive it alike. The invariants are in ../README.md. One thread.
 #include <deque>
 #include <functional>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -15,6 +16,8 @@ namespace edgelog::streams {
 
 // One device whose clock says 1970 must not cause a result for each empty window since then.
 inline constexpr std::int64_t earlier_windows_max = 100'000;
+// Judging a site alone takes a pass over the whole log, which a device with a wrong year must not cause all the time.
+inline constexpr Millis outage_max = Millis{366} * 24 * 3'600'000;
 
 class Engine {
  public:
@@ -53,6 +56,12 @@ class Engine {
   // Records with these times were taken back, or are replayed. The closed windows that rest on them are corrected, and
   // their results are no news. Returns the windows that the records reach, also the open ones.
   Range recompute(Range times);
+  // The same for the closed ones of these windows, which it returns.
+  Range recompute_windows(Range windows);
+  // Erased records have reached these windows. The next engine lets those that are open raise only the alarms that they
+  // would also raise with the records. For that, it needs take_erased() in the place of each one's take().
+  void spare_alarms(Range windows, Millis now);
+  Status take_erased(std::size_t input, const Event& event, Millis now);
   // If so, the caller of recompute() has to commit at once, and make a new engine.
   bool has_rows_of(Range windows) const { return !windows.empty() && windows.to > kept_from_; }
   // The next engine reads the partition from this record on, for the sake of these windows.
@@ -60,15 +69,12 @@ class Engine {
   // The next round of early results is no news.
   void mute_previews() { has_new_rows_ |= are_previews_muted_ = query_.early > 0; }
   bool are_previews_muted() const { return are_previews_muted_; }
-  // The dirty windows in the first range are computed for the first time, and those in the second are of recompute().
-  // The third has both. Each shrinks to the part that is in `all_dirty`.
-  Range anew() const { return redo_; }
+  // The dirty windows in the first range are of recompute(). The second also has those that are computed for the first
+  // time. Each shrinks to the part that is in `all_dirty`.
   Range undo() const { return undo_; }
   Range redo() const { return hull_of(redo_, undo_); }
   void narrow_redo(const Ranges& all_dirty);
   void narrow_undo(const Ranges& all_dirty);
-  // While it is true, the tables have to stay as they are; see Evaluator::note_baseline().
-  bool has_baselines() { return !store_.windows_with_baseline().empty(); }
 
   // Dirty windows before this one need a Correction, which removes them from dirty() while it works.
   Millis kept_from() const { return kept_from_; }
@@ -126,11 +132,12 @@ class Engine {
   Status take_row_once(Arrival& arrival, const StoredRow& row);
   Status keep_row(Arrival& arrival, const StoredRow& row, Millis pane, Range reached);
   Status take_late_row(Arrival& arrival, Range reached);
-  Status note_baselines(Range windows);
   void note_cause(Checkpoint& saved, const Event& event, Millis pane);
   Status start_earlier(Millis window, bool is_past);
   Result<Millis> mark_dirty(Range windows, std::string_view site, bool is_past);
   void begin_late_records();
+  Status keep_with_erased(const StoredRow& row, Range reached, bool started);
+  Status mute_spared_alarms(std::size_t first_result, Millis window, Millis known_until);
   Status limit_backlog();
   Millis lacks_rows_from() const;
   Status skip_deleted_windows(Millis first_unfinished);
@@ -147,6 +154,8 @@ class Engine {
   CompleteFrom complete_from_;
   std::vector<Input> inputs_;
   WindowStore store_;
+  std::optional<WindowStore> with_erased_;  // see spare_alarms()
+  Millis erased_until_ = no_time;
   Millis open_ = no_time;       // the oldest open window
   Millis kept_from_ = no_time;  // the store has all that the windows from here on need
   Millis done_ = no_time;

@@ -7,9 +7,6 @@
 namespace edgelog::streams {
 namespace {
 
-// Judging a site alone takes a pass over the whole log, which a device with a wrong year must not cause all the time.
-constexpr Millis outage_max = Millis{366} * 24 * 3'600'000;
-
 Range dirty_part_of(Range windows, const Ranges& dirty) {
   windows.from = dirty.first_from(windows.from).value_or(windows.to);
   return windows.empty() ? Range{} : windows;
@@ -24,22 +21,12 @@ Status Engine::take_late_row(Arrival& arrival, Range reached) {
     begin_late_records();
     arrival.input.saved.late_from = event.offset;
   }
-  if (evaluator_.has_tables()) TRY(note_baselines(reached));
   const auto first = TAKE(mark_dirty(reached, evaluator_.site_changed_by(event), event.is_past));
   if (first <= reached.from) return Ok{};
   doubt_windows({reached.from, std::min(first, reached.to)}, event);
   arrival.fault =
       "too late: the log may have deleted records of its window, or the query read other topics then; keep the topic "
       "in a lake, or raise its retention.ms, or its min.compaction.lag.ms if it is compacted";
-  return Ok{};
-}
-
-// A window that is dirty already has late rows among its own.
-Status Engine::note_baselines(Range windows) {
-  const Millis end = std::min(windows.to, open_);
-  for (Millis window = store_.next_to_run(std::max(windows.from, kept_from_)); window < end;
-       window = store_.next_to_run(windows_.next(window)))
-    if (!dirty_.overlaps({window, window + 1})) TRY(evaluator_.note_baseline(store_, store_, window));
   return Ok{};
 }
 
@@ -90,12 +77,18 @@ Range Engine::recompute(Range times) {
     reached = hull_of(
         reached, {windows_reached(query_, source, times.from).from, windows_reached(query_, source, times.to - 1).to});
   if (query_.start != no_time) reached.from = std::max(reached.from, windows_.first_containing(query_.start));
-  const Range closed{reached.from, std::min(reached.to, open_)};
-  if (closed.empty()) return reached;
+  recompute_windows(reached);
+  return reached;
+}
+
+Range Engine::recompute_windows(Range windows) {
+  if (query_.start != no_time) windows.from = std::max(windows.from, windows_.first_containing(query_.start));
+  const Range closed{windows.from, std::min(windows.to, open_)};
+  if (closed.empty()) return {};
   if (dirty_.empty()) begin_late_records();
   dirty_.add(closed);
   undo_ = hull_of(undo_, closed);
-  return reached;
+  return closed;
 }
 
 void Engine::read_again(std::size_t input, std::int64_t offset, Range windows) {

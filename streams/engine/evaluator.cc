@@ -1,6 +1,7 @@
 #include "streams/engine/evaluator.h"
 
 #include <algorithm>
+#include <array>
 #include <iterator>
 #include "streams/engine/late_sites.h"
 
@@ -30,6 +31,15 @@ void mark_as_corrections(std::vector<Output>& results, std::size_t first) {
 
 bool is_early(const Query& query, const Output& result) {
   return query.early > 0 && result.value.ends_with(early_ending);
+}
+
+bool would_raise_alarm(const Output& result) {
+  const auto has_member = [&](std::string_view member) {
+    return result.value.find(std::string(member) + ',') != std::string::npos ||
+           result.value.ends_with(std::string(member) + '}');
+  };
+  return !is_retraction(result.value) &&
+         std::ranges::none_of(std::array{R"("alarm":0)", R"("alarm":false)", R"("alarm":null)"}, has_member);
 }
 
 Result<std::unique_ptr<Select>> open_select(const Query& query, const std::string& directory,
@@ -157,15 +167,16 @@ bool Evaluator::may_start_window(WindowStore& store, Millis window) const {
   return locality() != Locality::site_plainly && !store.written().has(window);
 }
 
-Status Evaluator::note_baseline(WindowStore& earlier, WindowStore& store, Millis window) {
+Result<std::set<std::string>> Evaluator::alarming_keys(WindowStore& store, Millis window, Millis known_until) {
   const std::size_t dead_letters = outbox_.dead_letters.size();
   const Rejections rejections = rejections_;
-  auto results = TAKE(results_of(earlier, window, end_of_time, former_replacements_));
+  auto results = TAKE(results_of(store, window, known_until));
   outbox_.dead_letters.resize(dead_letters);
   rejections_ = rejections;
-  TRY(store.baseline().revise(window, std::move(results), {}));
-  store.windows_with_baseline().insert(window);
-  return Ok{};
+  std::set<std::string> keys;
+  for (Output& result : results)
+    if (would_raise_alarm(result)) keys.insert(std::move(result.key));
+  return keys;
 }
 
 Status Evaluator::correct_window(WindowStore& store, Millis window, const KeyFilter& only) {
@@ -193,11 +204,11 @@ void Evaluator::add_window_members(std::vector<Output>& results, Millis window, 
   for (Output& result : results) result.value.replace(result.value.size() - 1, 1, closed ? final_ending : early_ending);
 }
 
-Result<std::vector<Output>> Evaluator::results_of(WindowStore& store, Millis window, Millis known_until,
-                                                  const FindReplacements& find) {
+Result<std::vector<Output>> Evaluator::results_of(WindowStore& store, Millis window, Millis known_until) {
+  if (show_tables_) TRY(show_tables_(window));
   std::vector<Output> results;
   const auto run = [&](const BadRows::Rows& rows) { return run_rows(rows, store, window, results); };
-  const BadRows::Rows all = [&](const BadRows::Take& take) { return store.read(window, known_until, take, find); };
+  const BadRows::Rows all = [&](const BadRows::Take& take) { return store.read(window, known_until, take, replacements_); };
   BadRows bad({all, run,
                [&](std::size_t source, const Row& row, const std::string& reason) {
                  reject({.source = source, .partition = row.partition, .offset = row.offset, .key = row.key}, reason);
@@ -215,15 +226,8 @@ Result<std::vector<Output>> Evaluator::results_of(WindowStore& store, Millis win
 }
 
 Status Evaluator::write_window(WindowStore& store, Millis window, Millis known_until, const KeyFilter& only) {
-  auto results = TAKE(results_of(store, window, known_until, replacements_));
-  KeyFilter wanted = only;
-  std::set<std::string, std::less<>> dependent;
-  if (store.windows_with_baseline().erase(window) > 0) {
-    const auto differing = TAKE(store.baseline().revise(window, results, only));
-    for (const Output& result : differing) dependent.insert(result.key);
-    wanted = [&](std::string_view key) { return dependent.contains(key); };
-  }
-  auto changes = TAKE(store.written().revise(window, std::move(results), wanted));
+  auto results = TAKE(results_of(store, window, known_until));
+  auto changes = TAKE(store.written().revise(window, std::move(results), only));
   const std::size_t first = outbox_.results.size();
   std::move(changes.begin(), changes.end(), std::back_inserter(outbox_.results));
   return remember_from(first);

@@ -1,7 +1,9 @@
 #pragma once
 // Takes records and windows through the SELECT and into the outbox. It knows nothing of offsets and closing. One
 // thread.
+#include <functional>
 #include <memory>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -17,6 +19,9 @@ namespace edgelog::streams {
 
 // Whether it is the result of a window that was still open.
 bool is_early(const Query& query, const Output& result);
+
+// For a query with `alarm`.
+bool would_raise_alarm(const Output& result);
 
 // Select::open(), and the checks that concern both the SELECT and the kind of its windows.
 Result<std::unique_ptr<Select>> open_select(const Query& query, const std::string& directory,
@@ -50,23 +55,18 @@ class Evaluator {
   // From now on, run_record() may keep a record for a batch. Call run_batch() before a commit or a change of a table.
   void use_batches() { batches_ = true; }
   Status run_batch();
-  // consumption() obeys `present`. A baseline has `former`, so a replacement changes only the keys that depend on it.
-  void use_replacements(FindReplacements present, FindReplacements former) {
-    replacements_ = std::move(present);
-    former_replacements_ = std::move(former);
-  }
+  void use_replacements(FindReplacements find) { replacements_ = std::move(find); }  // for consumption()
+  // `show` is called before a window runs, and gives the tables the rows of its time.
+  void use_past_tables(std::function<Status(Millis window)> show) { show_tables_ = std::move(show); }
   Status run_window(WindowStore& store, Millis window);
-  // A table may have changed since the window was written, and that must not change results on which its late rows have
-  // no bearing. So this notes in `store` what `earlier` gives, which lacks those rows, and the next correct_window()
-  // writes only the keys for which they make a difference. The two stores may be the same.
-  Status note_baseline(WindowStore& earlier, WindowStore& store, Millis window);
+  // The keys for which these rows would raise an alarm. It writes nothing.
+  Result<std::set<std::string>> alarming_keys(WindowStore& store, Millis window, Millis known_until);
   // For a window that had closed before.
   Status correct_window(WindowStore& store, Millis window, const KeyFilter& only);
   // For a window that is still open at `known_until`. Its dead letters wait until it closes.
   Status run_early(WindowStore& store, Millis window, Millis known_until);
 
   const Query& query() const { return query_; }
-  bool has_tables() const { return !query_.tables.empty(); }
   bool uses_previous() const { return select_.uses_previous(); }
   Locality locality() const { return select_.locality(); }
   // The site whose results alone a late record can change; empty if it can change any.
@@ -85,8 +85,7 @@ class Evaluator {
   Status run_alone(const Event& event, const Row& row);
   Status write_window(WindowStore& store, Millis window, Millis known_until,
                       const KeyFilter& only = {});  // end_of_time: it is closed
-  Result<std::vector<Output>> results_of(WindowStore& store, Millis window, Millis known_until,
-                                         const FindReplacements& find);
+  Result<std::vector<Output>> results_of(WindowStore& store, Millis window, Millis known_until);
   void add_window_members(std::vector<Output>& results, Millis window, bool closed) const;
   Status run_rows(const BadRows::Rows& rows, const WindowStore& store, Millis window, std::vector<Output>& results);
   Status remember_from(std::size_t first_result);
@@ -95,7 +94,8 @@ class Evaluator {
   Select& select_;
   Decoder decoder_;
   Relay relay_{query_};
-  FindReplacements replacements_, former_replacements_;
+  FindReplacements replacements_;
+  std::function<Status(Millis)> show_tables_;
   std::string cells_;
   bool batches_ = false;
   RecordBatch batch_;

@@ -42,14 +42,12 @@ Status WindowStore::drop_before(Millis window) {
   panes_.erase(panes_.begin(), panes_.lower_bound(window));
   sessions_.drop_before(window);
   written_.drop_before(window);
-  baseline_.drop_before(window);
-  with_baseline_.erase(with_baseline_.begin(), with_baseline_.lower_bound(window));
   for (View& view : views_) TRY(view.drop_before(window));
   return Ok{};
 }
 
 std::size_t WindowStore::resident_bytes() const {
-  std::size_t bytes = written_.resident_bytes() + baseline_.resident_bytes();
+  std::size_t bytes = written_.resident_bytes();
   for (const View& view : views_) bytes += view.resident_bytes();
   return bytes;
 }
@@ -60,7 +58,6 @@ Status WindowStore::relieve() {
   if (sessions_.crowded()) TRY(sessions_.spill(scratch_));
   if (resident_bytes() <= query_.resident_bytes_max()) return Ok{};
   for (View& view : views_) TRY(view.spill(scratch_));
-  TRY(baseline_.spill(scratch_));
   return written_.spill(scratch_);
 }
 

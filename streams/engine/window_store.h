@@ -21,9 +21,6 @@ class WindowStore {
   // until_ms is later than `known_until`.
   Status read(Millis window, Millis known_until, const TakeRow& take, const FindReplacements& find = {});
   WrittenResults& written() { return written_; }
-  // What the SELECT gives today without a window's late rows; see Evaluator::note_baseline().
-  WrittenResults& baseline() { return baseline_; }
-  std::set<Millis>& windows_with_baseline() { return with_baseline_; }
 
   // From `window` on, windows run although they have no rows. end_of_time: none does.
   void run_empty_from(Millis window) { empty_from_ = window; }
@@ -57,8 +54,7 @@ class WindowStore {
   Scratch scratch_;
   std::vector<View> views_;  // one for each source; with sessions, those of `from` stay empty
   Sessions sessions_;
-  WrittenResults written_, baseline_;
-  std::set<Millis> with_baseline_;
+  WrittenResults written_;
   std::set<Millis> panes_;      // that have rows
   Millis last_pane_ = no_time;  // that a row was added to
   Millis first_window_ = no_time, empty_from_ = end_of_time;

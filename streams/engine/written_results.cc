@@ -14,7 +14,6 @@ using Fingerprint = std::uint64_t;
 struct WrittenRow {
   std::uint32_t row = 0, basis = 0;
   Fingerprint fingerprint = 0;
-  bool is_erased = false;
 };
 
 // The number of the row counts, because a correction may change only the order of a ranking.
@@ -35,7 +34,6 @@ Status keep_changes(const Bucket& written, Millis window, const KeyFilter& only,
   struct Versions {
     Fingerprint before = 0, after = 0;
     std::uint32_t rows_before = 0;
-    bool is_shown = false;  // A retraction of results that are all erased would only show their key again.
   };
   std::map<std::string, Versions> keys;
   TRY(written.read([&](std::string_view& rest) -> Status {
@@ -48,7 +46,6 @@ Status keep_changes(const Bucket& written, Millis window, const KeyFilter& only,
     }
     Versions& known = keys[std::string(key)];
     known.before = (entry.row == 0 ? 0 : known.before) + entry.fingerprint;
-    known.is_shown |= !entry.is_erased;
     known.rows_before = known.before == 0 ? 0 : entry.row + 1;
     return Ok{};
   }));
@@ -58,7 +55,7 @@ Status keep_changes(const Bucket& written, Millis window, const KeyFilter& only,
     return versions.before == versions.after;
   });
   for (const auto& [key, versions] : keys)
-    if (versions.before != 0 && versions.after == 0 && versions.is_shown) results.push_back(retraction(key, window));
+    if (versions.before != 0 && versions.after == 0) results.push_back(retraction(key, window));
   for (Output& result : results)
     if (result.row == 0) result.replaces = keys[result.key].rows_before;
   return Ok{};
@@ -70,7 +67,7 @@ void WrittenResults::add(const Output& result) {
   std::string& tail = windows_[result.time].tail;
   resident_ -= tail.size();
   pack_text(tail, result.key);
-  pack(tail, WrittenRow{result.row, result.basis, fingerprint_of(result), result.is_erased});
+  pack(tail, WrittenRow{result.row, result.basis, fingerprint_of(result)});
   resident_ += tail.size();
 }
 

@@ -78,7 +78,7 @@ Status Corrector::begin() {
   const Millis end = std::min({*sourced_until, query_.windows.first_from(first + span_max_), engine_.kept_from()});
   correction_.emplace(evaluator_, engine_.dirty().take({first, end}), engine_.store().empty_from(),
                       task_.environment.data);
-  correction_->redo(engine_.redo(), engine_.anew());
+  correction_->redo(engine_.redo());
   is_continued_ = engine_.dirty().overlaps({no_time, engine_.kept_from()});
   LOG(info, "{}: reading {} again for {} windows from {} on", task_.name(), tables_ ? "the lake" : "the log",
       correction_->pending().count(query_.windows), show_time(first));
@@ -103,7 +103,7 @@ Status Corrector::start_results(Range windows) {
 
 Status Corrector::start_input() {
   const auto starts = TAKE(offsets_from(*reader_, task_.inputs, no_time));
-  bool by_site = evaluator_.locality() != Locality::fleet, knows_late = true;
+  bool by_site = evaluator_.locality() != Locality::fleet;
   Millis ahead = 0;
   by_source_.assign(query_.sources.size(), {});
   for (std::size_t i = 0; i < task_.inputs.size(); ++i) {
@@ -112,14 +112,11 @@ Status Corrector::start_input() {
     auto& of_topic = by_source_[std::ranges::find(query_.sources, place.topic, &Source::topic)->first_of_topic];
     of_topic.resize(static_cast<std::size_t>(place.partition));
     of_topic.push_back(&(inputs_[place] = {i, checkpoint.origin, checkpoint.edited, late_from_[i]}));
-    knows_late = knows_late && late_from_[i] >= 0;
     by_site = by_site && late_from_[i] >= (tables_ && tables_->has(place.topic) ? 0 : starts.at(place));
     until_[place] = checkpoint.offset;  // Later records make their windows dirty again.
     ahead = std::max(ahead, checkpoint.ahead);
   }
   const Range windows{correction_->pending().all().front().from, correction_->pending().all().back().to};
-  if (evaluator_.has_tables() && knows_late && hull_of(windows, engine_.anew()) != engine_.anew())
-    correction_->keep_to_dependent_keys(position_mark(late_from_));
   TRY(choose_offsets(by_site, ahead));
   now_ = io::wall_now().value();
   TRY(give_up_deleted(by_site));  // what is deleted from now on makes the scan fail
@@ -137,16 +134,13 @@ Status Corrector::start_log() {
 }
 
 Status Corrector::take_event(const Input& input, const Event& event, const std::optional<Delivery>& delivery) {
-  const bool is_replayed = changes_.replayed().contains({input.index, event.offset});
-  const bool is_late = event.offset >= input.late_from;
-  correction_->note(event, is_late, delivery);
-  return correction_->take(event, input.origin, now_, input.edited, is_late || is_replayed);
+  correction_->note(event, event.offset >= input.late_from, delivery);
+  return correction_->take(event, input.origin, now_, input.edited);
 }
 
 Status Corrector::take_result(const Record& record) {
   if (reader_->header(record, task_header) != task_.name()) return Ok{};
-  Output result = result_of(*reader_, record);
-  result.is_erased = changes_.list().hides(*reader_, record);
+  const Output result = result_of(*reader_, record);
   if (unseen_.has(result.time)) unseen_.to = result.time;
   return correction_->take_written(result);
 }
@@ -156,10 +150,7 @@ Status Corrector::take(const Record& record) {
   if (tables_ && tables_->repeats(*reader_, record)) return Ok{};
   const Input& input = inputs_.at(reader_->place(record.place));
   const Event event = changes_.booked(input.index, event_of(query_, *reader_, record));
-  if (!changes_.counts(input.index, event))
-    return changes_.is_being_withdrawn(input.index, event) ? correction_->take_withdrawn(event, input.origin, now_)
-                                                           : Ok{};
-  if (record.offset < input.cut) return Ok{};
+  if (!changes_.counts(input.index, event) || record.offset < input.cut) return Ok{};
   return take_event(input, event, reads_all_ ? std::optional(delivery_of(*reader_, record)) : std::nullopt);
 }
 

@@ -9,6 +9,7 @@
 #include "streams/engine/correction.h"
 #include "streams/kafka/past_changes.h"
 #include "streams/kafka/retention.h"
+#include "streams/kafka/table_versions.h"
 
 namespace edgelog::streams {
 
@@ -24,6 +25,8 @@ class Corrector {
         lake_(lake),
         changes_(changes) {}
 
+  // `versions` tells which windows cannot be corrected since their tables are not known, and learns of those that wait.
+  void use_versions(TableVersions& versions) { versions_ = &versions; }
   // `late_records`: some have arrived since the last call.
   bool due(bool late_records);
   // Directly after a commit, so that the result topic has all earlier results.
@@ -53,7 +56,7 @@ class Corrector {
   Result<Millis> choose_sources(Millis first);
   Status choose_offsets(bool by_site, Millis ahead);
   Status give_up_deleted(bool by_site);
-  bool may_lack_withdrawn() const;
+  void give_up_unknown(Millis results_from);
   void report_expired_results(Millis results_from);
 
   // Writes a dead letter about windows that keep their earlier results.
@@ -79,6 +82,7 @@ class Corrector {
   Retention& retention_;
   Lake& lake_;
   PastChanges& changes_;
+  TableVersions* versions_ = nullptr;
   std::unique_ptr<LakePass> tables_;  // null if the log alone is read
   std::unique_ptr<KafkaReader> reader_;
   std::optional<Correction> correction_;

@@ -47,15 +47,10 @@ Status Corrector::choose_offsets(bool by_site, Millis ahead) {
   const auto ends = tables_ ? offsets_from(*reader_, task_.inputs, end_of_time) : until_;
   TRY(from);
   TRY(ends);
-  // Only the log still has the records that were taken back.
-  const bool seeks_withdrawn = evaluator_.has_tables() && changes_.is_working();
   for (auto& [place, input] : inputs_) {
     std::int64_t& offset = from_[place] = from->at(place);
     // If retention has passed the cut, the scan fails, and the next one has a newer version of the table.
-    if (tables_ && tables_->has(place.topic)) {
-      input.cut = tables_->cut(place);
-      offset = seeks_withdrawn ? std::min(offset, input.cut) : input.cut;
-    }
+    if (tables_ && tables_->has(place.topic)) offset = input.cut = tables_->cut(place);
     if (margin_before(query_, place.topic) + query_.silence == 0) offset = std::max(offset, input.origin);
     until_[place] = ends->at(place);
   }
@@ -65,23 +60,26 @@ Status Corrector::choose_offsets(bool by_site, Millis ahead) {
 Status Corrector::give_up_deleted(bool by_site) {
   auto expiry = TAKE(retention_.expiry(engine_));
   report_expired_results(expiry.results_from);
-  if (const Range undo = engine_.undo(); may_lack_withdrawn())
-    correction_->correct_all_keys({undo.from, std::min(undo.to, query_.windows.first_from(expiry.complete_from))});
+  const Millis results_from = expiry.results_from;
   if (is_whole_) expiry = {expiry.fixed_until, expiry.fixed_until};
   const Millis from = query_.windows.first_from(reads_all_ ? expiry.fixed_until : expiry.complete_from);
   report_lost(correction_->give_up({no_time, from}), lost_to_retention);
   const Ranges holes = tables_ ? tables_->windows_with_holes() : Ranges();
   for (const Range hole : holes.all())
     report_lost(correction_->give_up(hole), "the lake lacks a part of their records, so they are not computed");
+  if (versions_ != nullptr) give_up_unknown(results_from);
   correction_->allow_for(std::move(expiry), by_site);
   return Ok{};
 }
 
-// The lake deletes what was taken back, so nothing tells which keys rested on a record that has left the log too.
-bool Corrector::may_lack_withdrawn() const {
-  if (!tables_) return false;
-  const bool log_has_all_imports = retention_.untouched_before(engine_, nullptr) != no_time;
-  return changes_.is_erasing() || (changes_.is_undoing() && !log_has_all_imports);
+// `edgelog recompute` cannot help a window whose results have expired.
+void Corrector::give_up_unknown(Millis results_from) {
+  const Ranges unknown = versions_->unknown_windows();
+  for (const Range range : unknown.all()) {
+    report_lost(correction_->give_up({range.from, std::min(range.to, results_from)}),
+                "the rows that their lookup tables had are not known");
+    versions_->note_uncorrected(correction_->give_up(range));
+  }
 }
 
 // To retract a result, a correction has to find it.

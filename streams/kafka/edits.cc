@@ -202,12 +202,13 @@ void Edits::stamp(std::vector<Checkpoint>& checkpoints) const {
     if (checkpoint.reads != 0 && checkpoint.reads != reads) checkpoint.edited = checkpoint.offset;
     checkpoint.reads = reads;
     checkpoint.rules = query_.strict ? Checkpoint::strict : Checkpoint::lenient;
+    checkpoint.zone = query_.clock_zone();
     checkpoint.edition = edition;
     checkpoint.grid = query_.grid;
     checkpoint.to = query_.to;
     checkpoint.back = query_.session ? query_.session.cut.size : 0;
-    for (const Source& source : query_.sources)
-      checkpoint.back = std::max(checkpoint.back, source.before + source.last + source.silence);
+    // A counter's earlier reading only changes a number, which is computed again.
+    for (const Source& source : query_.sources) checkpoint.back = std::max(checkpoint.back, source.before + source.last);
   }
 }
 

@@ -101,6 +101,12 @@ void Feed::note_what_is_passed_on(std::size_t input, const Record& record, Event
   lineage_->note(input, record);
 }
 
+Result<bool> Feed::admit(std::size_t input, const Record& record, const Event& event, Millis now) {
+  if (changes_.counts(input, event)) return !(restored_ && restored_->repeats(reader_, record));
+  if (event.import.empty()) TRY(engine_.take_erased(input, event, now));
+  return false;
+}
+
 Status Feed::take_records(const std::function<Status()>& between) {
   if (reader_.outages() != outages_) return records_.empty() ? reader_.usable() : back_from_outage();
   const Millis now = io::wall_now().value();
@@ -113,7 +119,8 @@ Status Feed::take_records(const std::function<Status()>& between) {
       inputs_.push_back(index_of(reader_.place(static_cast<std::uint32_t>(inputs_.size()))));
     const std::size_t input = inputs_[record.place];
     Event event = changes_.booked(input, event_of(task_.query, reader_, record));
-    if (!changes_.counts(input, event) || (restored_ && restored_->repeats(reader_, record))) continue;
+    const auto counts = TAKE(admit(input, record, event, now));
+    if (!counts) continue;
     if (!task_.query.windows && (event.has_headers || lineage_->has_backlog(input)))
       note_what_is_passed_on(input, record, event);
     if (event.revision && upstream_.note(input, record, event)) follow_new_writer();

@@ -59,6 +59,7 @@ class Feed {
   };
   std::size_t index_of(const Place& place) const;
   std::int64_t fetched(std::size_t input) const;
+  Result<bool> admit(std::size_t input, const Record& record, const Event& event, Millis now);
   Status take_records(const std::function<Status()>& between);
   Status take(std::size_t input, const Event& event, Millis now);
   void note_what_is_passed_on(std::size_t input, const Record& record, Event& event);

@@ -13,14 +13,6 @@ constexpr Duration replay_look_interval = milliseconds(500);
 
 ops::ReplayPlace replay_place_of(const Event& event) { return {event.partition, event.offset, event.timestamp}; }
 
-bool would_raise_alarm(const Output& result) {
-  const auto has_member = [&](std::string_view member) {
-    return result.value.find(std::string(member) + ',') != std::string::npos ||
-           result.value.ends_with(std::string(member) + '}');
-  };
-  return std::ranges::none_of(std::array{R"("alarm":0)", R"("alarm":false)", R"("alarm":null)"}, has_member);
-}
-
 }  // namespace
 
 struct LetterReplay::State {
@@ -106,7 +98,6 @@ void LetterReplay::reopen_windows(std::size_t input, const Event& event) {
   Engine& engine = parts_.engine;
   const Range windows = engine.recompute({event.time, event.time + 1});
   state_->windows[replay_place_of(event)] = windows;
-  parts_.changes.replayed().insert({input, event.offset});
   if (windows.to > engine.open()) engine.mute_previews();
   if (event.offset >= engine.position(input) || !engine.has_rows_of(windows)) return;
   engine.read_again(input, event.offset, windows);
@@ -165,7 +156,6 @@ Status LetterReplay::finish() {
   state_->request.reset();
   state_->outcome = {};
   state_->windows.clear();
-  parts_.changes.replayed().clear();
   next_look_ = {};
   return Ok{};
 }

@@ -50,19 +50,10 @@ PastChanges::PastChanges(const Assignment& task, UndoneList& list, bool uses_pre
   if (is_working()) recent_until_ = io::boottime_now() + command_wait_max;
 }
 
-bool PastChanges::is_being_withdrawn(std::size_t input, const Event& event) {
-  const std::int64_t erased_by = erased_[input]->entry_of(event.offset, event.timestamp);
-  if (event.import.empty()) return erased_by >= obeyed_;
-  const auto is_obeyed = [this](std::int64_t entry) { return entry != no_entry && entry < obeyed_; };
-  return admits_import(input, event) && !is_obeyed(erased_by) && !is_obeyed(list_.entry_of_import(event.import));
-}
-
 void PastChanges::give_replacements_to(Evaluator& evaluator) const {
-  const auto before = [this](std::int64_t entry, const Source& source, std::string_view key, std::size_t field) {
-    return list_.replacements_before(entry, {std::string(key), source.topic, source.declared[field].name});
-  };
-  evaluator.use_replacements([this, before](const auto&... meter) { return before(taken_, meter...); },
-                             [this, before](const auto&... meter) { return before(obeyed_, meter...); });
+  evaluator.use_replacements([this](const Source& source, std::string_view key, std::size_t field) {
+    return list_.replacements_before(taken_, {std::string(key), source.topic, source.declared[field].name});
+  });
 }
 
 bool PastChanges::is_recent() const { return io::boottime_now() < recent_until_; }
@@ -82,6 +73,7 @@ void PastChanges::withdraw(Engine& engine, Range times) {
   }
   if (query_.silence > 0 && times.from > 0) times.from = meter::booked_at(times.from);
   const Range windows = engine.recompute(times);
+  engine.spare_alarms(windows, io::wall_now().value());
   needs_restart_ |= engine.has_rows_of(windows);
   if (query_.early > 0) note_stale({std::max(windows.from, engine.open()), std::min(windows.to, engine.partial())});
 }
@@ -125,7 +117,7 @@ Status PastChanges::take_entry(Engine& engine, UndoneList::Change& change) {
     take_period(engine, change);
     return Ok{};
   }
-  needs_restart_ |= uses_previous_ && change.topic == query_.to;
+  needs_restart_ |= (uses_previous_ && change.topic == query_.to) || change.topic == ops::tables_topic_of(query_.name);
   // Nothing tells which results have joined a table's row.
   if (std::ranges::count(query_.tables, change.topic, &TableSpec::topic) > 0) {
     needs_restart_ = true;

@@ -5,7 +5,6 @@
 //
 // An entry of the list is *taken* once its windows are dirty, and *obeyed* once they are corrected. Checkpoints store
 // how far both have come, and `edgelog erase` waits for the second.
-#include <set>
 #include <vector>
 
 #include "streams/engine/engine.h"
@@ -31,10 +30,6 @@ class PastChanges {
     if (event.offset >= counted_from_[input]) event.book_reading(query_);
     return event;
   }
-  // For a record that does not count: whether results may still rest on it.
-  bool is_being_withdrawn(std::size_t input, const Event& event);
-  // The records of a replay whose windows are not corrected yet, by input and offset. Their results lack them.
-  std::set<std::pair<std::size_t, std::int64_t>>& replayed() { return replayed_; }
   const UndoneList& list() const { return list_; }
   // Makes consumption() follow the entries that are taken. The evaluator computes no window after this object's end.
   void give_replacements_to(Evaluator& evaluator) const;
@@ -44,8 +39,7 @@ class PastChanges {
   Result<bool> take_entries(Engine& engine);
   // Whether some entries are taken and not yet obeyed.
   bool is_working() const { return obeyed_ < taken_; }
-  bool is_erasing() const { return list_.newest_erasure() >= obeyed_; }
-  bool is_undoing() const { return list_.newest_undo() >= obeyed_; }
+  bool has_taken(std::int64_t entry) const { return entry < taken_; }
   // A command may be waiting for this task's progress.
   bool is_recent() const;
   // Results with these times stay as they are, although they may rest on what was taken back.
@@ -70,7 +64,6 @@ class PastChanges {
   const bool uses_previous_, wants_imports_;
   std::vector<std::int64_t> counted_from_;    // for each input
   std::vector<const ErasedOffsets*> erased_;  // likewise
-  std::set<std::pair<std::size_t, std::int64_t>> replayed_;
   std::int64_t taken_ = 0, obeyed_ = 0;  // the next offsets of the list
   Range stale_;
   std::int64_t stale_at_ = 0;

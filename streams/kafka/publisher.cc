@@ -10,7 +10,9 @@
 #include "common/text/history.h"
 #include "common/text/iso8601.h"
 #include "common/text/personal.h"
+#include "common/text/strings.h"
 #include "common/uplink/names.h"
+#include "ops/kafka/recomputations.h"
 #include "streams/kafka/retention.h"
 #include "streams/query/alarm.h"
 #include "streams/query/decoder.h"
@@ -267,6 +269,21 @@ Status Publisher::send(const Outbox& outbox) {
   for (const std::string& letter : outbox.dead_letters)
     TRY(writer_->send(dead_letter_topic, rdkafka::Outgoing{.key = query_.name, .value = letter}, {}));
   return Ok{};
+}
+
+Result<bool> Publisher::open_tables_topic() {
+  const std::string topic = ops::tables_topic_of(query_.name);
+  const Status made =
+      ensure_topic(topic, 1, {{"cleanup.policy", "compact"}, {rdkafka::compaction_lag_name, rdkafka::compaction_lag_ms}});
+  if (!made && (made.error().code == Code::denied || text::lower_case(made.error().what).contains("authoriz"))) return false;
+  TRY(made);
+  writer_->look_up(topic);
+  return true;
+}
+
+Status Publisher::send_to_tables_topic(std::string_view key, std::optional<std::string_view> value) {
+  if (transactions_) TRY(transactions_->begin());
+  return writer_->send(ops::tables_topic_of(query_.name), rdkafka::Outgoing{key, value, 0}, {});
 }
 
 // The partitions of the results in which any producer has a transaction open. Dead letters are left to repeat: they are

@@ -29,6 +29,10 @@ class Publisher {
   // After open(), when no earlier owner can commit any more. After an error, do not commit.
   Result<rdkafka::GroupOffsets> committed();
   Status send(const Outbox& outbox);
+  // Creates the query's topic of table versions if it is missing. False if the login may not use that topic.
+  Result<bool> open_tables_topic();
+  // Into that topic, with the next commit. No value deletes the key.
+  Status send_to_tables_topic(std::string_view key, std::optional<std::string_view> value);
   Status commit(std::vector<Checkpoint> checkpoints);
   bool exactly_once() const { return transactions_.has_value(); }
   rd_kafka_t* client() const { return writer_->handle(); }

@@ -30,11 +30,20 @@ Status TableFeed::step() {
   return Ok{};
 }
 
+// An erased row has replaced the earlier ones of its key, so those must not return.
+Status TableFeed::change_row(const Record& record) {
+  const std::string_view key = record.key.value_or("");
+  if (history_ != nullptr) TRY(history_->expect_change(key, record.at_ms));
+  const std::int64_t erased_by = undone_.entry_that_hides(*reader_, record);
+  if (erased_by == no_entry) return table_.apply(key, record.value);
+  if (history_ != nullptr && table_.apply(key, record.value)) TRY(history_->note_erased(key, erased_by));
+  return table_.apply(key, std::nullopt);
+}
+
 // A bad row is no dead letter, because every start of every task would repeat it.
 Status TableFeed::apply(const Record& record) {
   if (text::is_history(*reader_, record)) return Ok{};
-  // An erased row has replaced the earlier ones of its key, so those must not return.
-  Status status = table_.apply(record.key.value_or(""), undone_.hides(*reader_, record) ? std::nullopt : record.value);
+  Status status = change_row(record);
   const std::hash<std::string_view> hash;
   const std::size_t row = hash(record.key.value_or(""));
   left_out_.erase(row);

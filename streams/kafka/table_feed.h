@@ -4,14 +4,16 @@
 #include <memory>
 #include <string>
 
+#include "streams/engine/table_history.h"
 #include "streams/kafka/undone_list.h"
 
 namespace edgelog::streams {
 
 class TableFeed {
  public:
-  TableFeed(const TableSpec& spec, Table& table, const UndoneList& undone)
-      : spec_(spec), table_(table), undone_(undone) {}
+  // `history` is null unless the query keeps the table's versions.
+  TableFeed(const TableSpec& spec, Table& table, const UndoneList& undone, TableHistory* history = nullptr)
+      : spec_(spec), table_(table), undone_(undone), history_(history) {}
 
   // Reads the topic to its end, so that no record is joined with half a table.
   Status open(const KafkaSettings& kafka, const Query& query, const std::atomic<bool>& stop);
@@ -22,10 +24,12 @@ class TableFeed {
 
  private:
   Status apply(const Record& record);
+  Status change_row(const Record& record);
 
   const TableSpec& spec_;
   Table& table_;
   const UndoneList& undone_;
+  TableHistory* history_;
   std::unique_ptr<KafkaReader> reader_;
   std::uint64_t generation_ = 0, rejected_ = 0;
   std::map<std::size_t, std::string> left_out_;  // reasons, by the hash of the row's key

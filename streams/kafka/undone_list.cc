@@ -64,7 +64,7 @@ std::int64_t ErasedOffsets::look_up(std::int64_t offset, Millis timestamp) const
 
 bool UndoneList::concerns(const std::string& topic) const {
   return topic == query_.to || std::ranges::count(query_.sources, topic, &Source::topic) > 0 ||
-         std::ranges::count(query_.tables, topic, &TableSpec::topic) > 0;
+         std::ranges::count(query_.tables, topic, &TableSpec::topic) > 0 || topic == ops::tables_topic_of(query_.name);
 }
 
 // A record has all replacements of its meter, so only the record before it tells which were added or taken back.
@@ -92,8 +92,15 @@ std::span<const meter::Replacement> UndoneList::replacements_before(std::int64_t
   return std::prev(next)->second.replaced;
 }
 
+void UndoneList::take_recomputation(const Record& record) {
+  recomputation_.reset();
+  if (auto request = ops::parse_recompute_request(record.value.value_or("")))
+    recomputation_ = {record.offset, std::move(*request)};
+}
+
 void UndoneList::take(const Record& record) {
   using enum ops::UndoneEntry::Kind;
+  if (record.key == ops::recompute_key(query_.name)) return take_recomputation(record);
   if (const auto listed = ops::parse_replacements(record.key.value_or(""), record.value.value_or("")))
     return take_replacements(record, *listed);
   const ops::UndoneEntry entry = ops::parse_undone_entry(record.key.value_or(""), record.value.value_or(""));
@@ -110,7 +117,6 @@ void UndoneList::take(const Record& record) {
     change.places[place].emplace_back(each.offset, each.time_ms);
   }
   if (!entry.changes_results()) return;
-  (entry.kind == import ? newest_undo_ : newest_erasure_) = record.offset;
   changes_.push_back(std::move(change));
 }
 
@@ -152,9 +158,9 @@ std::vector<UndoneList::Change> UndoneList::take_changes() {
   return changes;
 }
 
-bool UndoneList::hides(const KafkaReader& reader, const Record& record) const {
+std::int64_t UndoneList::entry_that_hides(const KafkaReader& reader, const Record& record) const {
   const auto found = erased_.find(reader.place(record.place));
-  return found != erased_.end() && found->second.entry_of(record.offset, record.at_ms) != no_entry;
+  return found == erased_.end() ? no_entry : found->second.entry_of(record.offset, record.at_ms);
 }
 
 std::int64_t UndoneList::entry_of_import(std::string_view id) {

@@ -6,6 +6,7 @@
 #include <utility>
 #include <vector>
 
+#include "ops/kafka/recomputations.h"
 #include "ops/kafka/replacements.h"
 #include "streams/kafka/side_topic.h"
 
@@ -56,12 +57,17 @@ class UndoneList {
   // Whether `edgelog replay` may have listed records for this query.
   bool has_replays() const { return has_replays_; }
 
-  std::int64_t newest_erasure() const { return newest_erasure_; }
-  std::int64_t newest_undo() const { return newest_undo_; }
+  // The request of `edgelog recompute` for this query, if the list has one.
+  struct Recomputation {
+    std::int64_t entry = 0;
+    ops::RecomputeRequest request;
+  };
+  const std::optional<Recomputation>& recomputation() const { return recomputation_; }
 
   // It lasts as long as the list, and follows it.
   const ErasedOffsets& erased_in(const Place& place) { return erased_[place]; }
-  bool hides(const KafkaReader& reader, const Record& record) const;
+  bool hides(const KafkaReader& reader, const Record& record) const { return entry_that_hides(reader, record) != no_entry; }
+  std::int64_t entry_that_hides(const KafkaReader& reader, const Record& record) const;
   // The entry that has undone the import.
   std::int64_t entry_of_import(std::string_view id);
   // The meter's replacements, as the entries before `entry` give them.
@@ -73,12 +79,13 @@ class UndoneList {
   Status read_if_grown(rd_kafka_t* asker, const std::atomic<bool>& stop);
   void take(const Record& record);
   void take_replacements(const Record& record, const ops::ListedReplacements& listed);
+  void take_recomputation(const Record& record);
   bool concerns(const std::string& topic) const;
 
   const Query& query_;
   SideTopic topic_;
   bool exists_ = false, has_replays_ = false;
-  std::int64_t newest_erasure_ = no_entry, newest_undo_ = no_entry;
+  std::optional<Recomputation> recomputation_;
   Instant next_read_{};
   std::map<Place, ErasedOffsets> erased_;
   std::map<std::uint32_t, std::int64_t> imports_;  // by the bits of a producer id that stem from the import's id

@@ -2,6 +2,7 @@
 
 #include <fmt/format.h>
 #include <algorithm>
+#include "common/meter/fields.h"
 #include "common/text/strings.h"
 #include "streams/query/calendars.h"
 #include "streams/query/function_table.h"
@@ -32,6 +33,16 @@ std::vector<CounterCall> counter_calls_in(const std::string& sql) {
   return all;
 }
 
+// A SELECT that names the amounts counts them by itself.
+void add_amounts(const std::string& sql, Source& source, std::size_t counter) {
+  const std::string& name = source.declared[counter].name;
+  const meter::Quantity* const quantity = meter::quantity_of(name);
+  if (quantity == nullptr || quantity->counter != name) return;
+  const auto field = std::ranges::find(source.declared, quantity->interval, &Field::name);
+  if (field != source.declared.end() && std::ranges::count(tokens_of(sql), field->name, &Token::text) == 0)
+    source.amounts[counter] = static_cast<std::size_t>(field - source.declared.begin());
+}
+
 }  // namespace
 
 void read_counters(const config::Table& root, Query& query) {
@@ -46,6 +57,7 @@ void read_counters(const config::Table& root, Query& query) {
       const std::string name = text::lower_case(source.declared[i].name);
       if (std::ranges::count(all, name, &CounterCall::field) == 0) continue;
       source.counters.push_back(i);
+      add_amounts(query.sql, source, i);
       source.silence = silence;
       source.fields.push_back({.name = "consumption(" + name + ")", .type = Type::number, .hidden = true});
       source.fields.push_back({.name = "consumption_in_doubt(" + name + ")", .type = Type::integer, .hidden = true});

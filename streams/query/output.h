@@ -43,12 +43,12 @@ struct Output {
   std::uint64_t source = 0;  // without windows: names the result of another query's window that it stems from; 0: none
   Millis absence = 0;        // see absence_header; 0: it rests on no missing event
   bool again = false;        // Only records of the past have caused it, so it gets again_header.
-  bool is_erased = false;    // It was read back from the result topic, where readers no longer see it.
 };
 
-// Its `time` and `strict`, such as "event,strict" or "record,lenient".
+// Its `time`, the zone of its SELECT if that has one, and `strict`: "record,lenient", or "event,Asia/Tokyo,strict".
 inline std::string rules_text(const Query& query) {
-  return std::string(name_of(query.time_source)) + (query.strict ? ",strict" : ",lenient");
+  const std::string zone = query.reads_local_time && query.zone ? ',' + query.zone_name : "";
+  return std::string(name_of(query.time_source)) + zone + (query.strict ? ",strict" : ",lenient");
 }
 
 // Says that a corrected window no longer has a result for `key`.

@@ -1,6 +1,7 @@
 #pragma once
 // A query as its file describes it. docs/reference/query-file.md explains the keys.
 #include <cstddef>
+#include <map>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -14,6 +15,7 @@
 namespace edgelog::streams {
 
 inline constexpr const char* dead_letter_topic = "edgelog.dead-letters";
+inline constexpr std::string_view no_zone = "none";
 
 // A reading is a number, and any other value in its place counts as NULL.
 enum class Type : unsigned char { number, integer, boolean, text, json, reading };
@@ -53,6 +55,7 @@ struct Source {
   Millis before = 0, after = 0, last = 0;
   std::optional<std::size_t> by = {};      // the declared field that takes the key's place for `last` and sessions
   std::vector<std::size_t> counters = {};  // the declared fields that consumption() reads
+  std::map<std::size_t, std::size_t> amounts = {};  // by counter, the declared field that counts while it has no reading
   Millis silence = 0;                      // how far back their earlier readings are sought, if the log still has them
 
   bool reads_before_start() const { return around || silence > 0; }
@@ -109,6 +112,7 @@ struct Query {
   // What the file leaves open, a query that has run keeps as it was; see runtime/defaults.h.
   bool has_default_time = false, has_default_strict = false;
   bool names_times = false;  // the SELECT may read event_time or arrival_time
+  bool reads_local_time = false;  // its answer may depend on `zone`
   bool nulls_last = false;   // in ORDER BY, unless a term says otherwise
   bool empty = false, split = false;
   bool start_latest = false;
@@ -121,10 +125,13 @@ struct Query {
 
   bool is_question() const { return asked_at != no_time; }
   bool reads_time_headers() const { return names_times || time_source != TimeSource::record; }
-  // Whether its windows are days, weeks or months, and its file does not say in which zone.
-  bool lacks_zone() const;
-  // Lays the windows out in that zone. False if it is unknown.
+  bool has_days() const;  // or weeks or months, as its windows
+  // Whether its windows or its SELECT need a time zone, and its file names none.
+  bool lacks_zone() const { return !zone && (has_days() || reads_local_time); }
+  // Gives it the zone that it lacks. Windows shorter than a day stay as they are. False if the zone is unknown.
   bool set_zone(const std::string& known_name);
+  // The zone of its SELECT, or no_zone if that needs none.
+  std::string clock_zone() const;
   std::vector<std::string> topics() const;  // of the sources, each once
   // How much of one set of rows stays in memory; the rest goes to scratch files.
   std::size_t resident_bytes_max() const { return memory / resident_share; }

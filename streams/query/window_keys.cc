@@ -2,9 +2,11 @@
 
 #include <algorithm>
 
+#include "common/text/iso8601.h"
 #include "common/text/numbers.h"
 #include "streams/query/calendars.h"
 #include "streams/query/keys.h"
+#include "streams/query/tokens.h"
 
 namespace edgelog::streams {
 namespace {
@@ -41,7 +43,23 @@ Windows windows_of_length(Length size, Length every, const std::optional<Zone>& 
   return windows;
 }
 
+// It errs towards yes. Without `strict`, only a SELECT that names event_time or arrival_time has a zone.
+bool may_read_local_time(const Query& query) {
+  if (!query.strict && !query.names_times) return false;
+  const auto depends_on_zone = [&](const Token& token, const Token& next) {
+    if (!token.is("'"))
+      return token.is_any({"current_date", "current_time"}) ||
+             (token.is_any({"date", "time", "datetime", "strftime"}) && next.is("("));
+    const std::string_view literal = std::string_view(query.sql).substr(token.at + 1, token.end - token.at - 2);
+    const auto time = query.names_times ? text::parse_iso8601(literal) : std::nullopt;
+    return literal.starts_with("start of ") || (time && !time->offset_minutes);
+  };
+  const std::vector<Token> tokens = tokens_of(query.sql);
+  return std::ranges::adjacent_find(tokens, depends_on_zone) != tokens.end();
+}
+
 void read_zone(const config::Table& root, Query& query) {
+  query.reads_local_time = may_read_local_time(query);
   if (!root.has("zone")) return;
   query.zone_name = root.text("zone", "");
   query.zone = Zone::named(query.zone_name);
@@ -102,12 +120,17 @@ void read_early(const config::Table& root, Query& query) {
 
 }  // namespace
 
-bool Query::lacks_zone() const { return windows && !zone && windows.every % day_ms == 0; }
+bool Query::has_days() const { return windows && windows.every % day_ms == 0; }
+
+std::string Query::clock_zone() const {
+  if (!reads_local_time) return std::string(no_zone);
+  return zone ? zone_name : "UTC";
+}
 
 bool Query::set_zone(const std::string& known_name) {
   zone = Zone::named(known_name);
   zone_name = known_name;
-  if (windows) lay_out_windows(*this);
+  if (has_days()) lay_out_windows(*this);
   return zone.has_value();
 }
 

@@ -5,6 +5,7 @@
 
 #include <algorithm>
 
+#include "common/text/strings.h"
 #include "ops/adapters/site_zones.h"
 #include "ops/adapters/worker_login.h"
 #include "streams/kafka/edits.h"
@@ -17,6 +18,7 @@ struct EarlierRun {
   TimeSource time = TimeSource::record;
   bool strict = false;
   std::string grid = {};  // empty: unknown
+  std::string zone = {};  // as Checkpoint::zone; empty: UTC
 };
 using MaybeEarlierRun = std::optional<EarlierRun>;
 
@@ -57,6 +59,8 @@ Result<MaybeEarlierRun> run_in_results(const Assignment& task, const std::atomic
     if (const std::string rules = reader.header(record, rules_header); !rules.empty()) {
       run->time = time_source_named(rules.substr(0, rules.find(','))).value_or(run->time);
       run->strict = rules.ends_with(",strict");
+      const std::vector<std::string> parts = text::split(rules, ',');
+      run->zone = parts.size() == 3 ? parts[1] : "";
     }
     return Ok{};
   };
@@ -71,7 +75,7 @@ Result<MaybeEarlierRun> earlier_run(const Assignment& task, const GroupCheckpoin
   const auto& [place, checkpoint] = *newest;
   const TimeSource usual = checkpoint.rules == Checkpoint::unstated ? TimeSource::record : task.query.time_source;
   return MaybeEarlierRun({time_source_in(checkpoint, task.query, place.topic).value_or(usual),
-                          checkpoint.rules == Checkpoint::strict, checkpoint.grid});
+                          checkpoint.rules == Checkpoint::strict, checkpoint.grid, checkpoint.zone});
 }
 
 // Days in another zone would cut through those of a query whose results this one reads. Empty if it reads none.
@@ -90,16 +94,26 @@ Result<std::string> zone_of_sites(const Assignment& task) {
   const auto login = ops::worker_login(kafka.brokers, kafka.properties, milliseconds(kafka.request_ms));
   const auto zones = TAKE(login ? ops::read_site_zones(*login) : ops::SiteZones{});
   if (!zones.differ()) return zones.common();
+  const Query& query = task.query;
   return Error{Code::invalid,
-               fmt::format("{}: its windows ({}) need a time zone, and the sites have several ({}); add one, such as "
-                           "zone = \"{}\"",
-                           task.query.path, task.query.grid, fmt::join(zones.names, ", "), *zones.names.begin())};
+               fmt::format("{}: its {} need a time zone, and the sites have several ({}); add one, such as zone = \"{}\"",
+                           query.path, query.has_days() ? "windows (" + query.grid + ")" : "dates and times of day",
+                           fmt::join(zones.names, ", "), *zones.names.begin())};
+}
+
+Result<std::string> zone_of_days(const Assignment& task, const MaybeEarlierRun& earlier, GroupReader& groups) {
+  if (earlier && (earlier->grid.empty() || parts_of_grid(earlier->grid).lengths == task.query.grid))
+    return parts_of_grid(earlier->grid).zone;
+  const auto zone = TAKE(zone_of_writers(task, groups));
+  return zone.empty() ? zone_of_sites(task) : zone;
+}
+
+Result<std::string> zone_of_select(const Assignment& task, const MaybeEarlierRun& earlier) {
+  return earlier && earlier->zone != no_zone ? earlier->zone : zone_of_sites(task);
 }
 
 Status settle_zone(const Assignment& task, const MaybeEarlierRun& earlier, GroupReader& groups, Query& query) {
-  const bool had_these = earlier && (earlier->grid.empty() || parts_of_grid(earlier->grid).lengths == query.grid);
-  auto zone = had_these ? parts_of_grid(earlier->grid).zone : zone_of_writers(task, groups);
-  if (zone && zone->empty()) zone = zone_of_sites(task);
+  const auto zone = query.has_days() ? zone_of_days(task, earlier, groups) : zone_of_select(task, earlier);
   TRY(zone);
   if (zone->empty() || *zone == "UTC" || query.set_zone(*zone)) return Ok{};
   return Error{Code::invalid,
@@ -119,6 +133,12 @@ std::string warning_about(const Query& in_file, const Query& settled) {
 }
 
 }  // namespace
+
+Result<bool> has_run(const Assignment& task, const std::atomic<bool>& stop) {
+  const auto checkpoints = TAKE(GroupReader(task.environment.kafka).read(offsets_group(task.query)));
+  const auto earlier = TAKE(earlier_run(task, checkpoints, stop));
+  return earlier.has_value();
+}
 
 Result<SettledQuery> settle_defaults(const Assignment& task, const std::atomic<bool>& stop) {
   SettledQuery settled{task.query};

@@ -4,6 +4,7 @@
 #include "common/io/loop.h"
 #include "common/text/iso8601.h"
 #include "streams/kafka/resume.h"
+#include "streams/runtime/defaults.h"
 #include "streams/runtime/origins_text.h"
 
 namespace edgelog::streams {
@@ -35,23 +36,24 @@ std::string carried_names(const std::vector<ResultField>& columns) {
 
 }  // namespace
 
-Status Task::open_tables() {
+Status Task::open_select_and_tables() {
+  select_ = TAKE(open_select(query_, task_.environment.data, stop_));
+  if (Status as_new = select_->check_as_new(); !as_new) {
+    const auto goes_on = TAKE(has_run(task_, stop_));
+    if (!goes_on) return as_new;
+  }
+  reader_ = TAKE(open_reader(task_.environment.kafka, query_));
+  versions_.emplace(task_, *select_);
   TRY(undone_.read_on(reader_->handle(), stop_));
   for (std::size_t i = 0; i < query_.tables.size(); ++i)
     if (!query_.tables[i].topic.empty())
-      TRY(tables_.emplace_back(query_.tables[i], select_->table(i), undone_)
+      TRY(tables_.emplace_back(query_.tables[i], select_->table(i), undone_, versions_->history(i))
               .open(task_.environment.kafka, query_, stop_));
   return Ok{};
 }
 
 Status Task::open() {
-  const Environment& environment = task_.environment;
-  auto select = TAKE(open_select(query_, environment.data, stop_));
-  select_ = std::move(select);
-  auto reader = TAKE(open_reader(environment.kafka, query_));
-  reader_ = std::move(reader);
-  TRY(open_tables());
-
+  TRY(open_select_and_tables());
   TRY(publisher_.emplace(task_, *reader_, select_->uses_previous()).open(stop_));
   for (const ResultField& column : select_->columns()) {
     if (column.name == "site" || column.name == "device") publisher_->mark_every_result();
@@ -66,7 +68,7 @@ Status Task::open() {
   doubts_.emplace(*evaluator_, checkpoints, stored.empty() && query_.start_latest ? io::wall_now().value() : no_time);
   TRY(start_engine(checkpoints, lake, stored.empty() && checkpoints.front().undone < 0));
   TRY(start_replays(checkpoints, stored.empty()));
-  is_read_ = environment.links()->is_read(query_.name);
+  is_read_ = task_.environment.links()->is_read(query_.name);
   return commit();  // fixes the place that start = "latest" means
 }
 
@@ -83,6 +85,10 @@ Status Task::start_engine(const std::vector<Checkpoint>& checkpoints, LakeStart&
   engine_.emplace(*evaluator_, checkpoints, task_.environment.data,
                   [this] { return retention_.correctable_from(*engine_, lake_); });
   engine_->read_in_passes(backlog_);
+  TRY(versions_->open(*publisher_, *reader_, undone_, {checkpoints, is_new}, stop_));
+  evaluator_->use_past_tables([this](Millis window) { return versions_->show(window); });
+  const Ranges correctable = versions_->take_correctable();
+  for (const Range windows : correctable.all()) engine_->recompute_windows(windows);
   if (changes_->is_working()) engine_->mute_previews();
   if (query_.early > 0) TRY(read_early_results());
   auto restored = TAKE(lake.restore(*engine_, *changes_, stop_));
@@ -94,7 +100,8 @@ Status Task::start_engine(const std::vector<Checkpoint>& checkpoints, LakeStart&
   feed_->follow(
       publisher_->replay(), publisher_->lineage(), [this] { return send(); },
       [this](Millis window) { return recall_relayed(window); });
-  corrector_.emplace(task_, *engine_, *evaluator_, retention_, lake_, *changes_);
+  corrector_.emplace(task_, *engine_, *evaluator_, retention_, lake_, *changes_).use_versions(*versions_);
+  recomputer_.emplace(Recomputer::Parts{task_, *select_, *engine_, *versions_, *changes_, retention_, lake_, *publisher_});
   return Ok{};
 }
 
@@ -104,9 +111,7 @@ Status Task::read_early_results() {
   auto scan = TAKE(Scan::since(*reader_, places, engine_->open()));
   const auto take = [&](const Record& record) -> Status {
     if (reader_->header(record, task_header) != task_.name()) return Ok{};
-    Output result = result_of(*reader_, record);
-    result.is_erased = undone_.hides(*reader_, record);
-    return engine_->take_written(result);
+    return engine_->take_written(result_of(*reader_, record));
   };
   return scan.finish(take, stop_);
 }
@@ -151,10 +156,10 @@ Status Task::run(const Report& report) {
 Status Task::follow_changes() {
   if (feed_->problem().empty()) undone_.follow(publisher_->client(), stop_);
   const Ranges dirty = engine_->dirty();
-  auto needs_restart = changes_->take_entries(*engine_);
-  if (needs_restart && !*needs_restart && !corrector_->active()) needs_restart = replay_letters();
-  TRY(needs_restart);
-  has_stale_rows_ = *needs_restart || (corrector_->active() && engine_->dirty() != dirty);
+  bool needs_restart = TAKE(recomputer_->follow());
+  needs_restart |= TAKE(changes_->take_entries(*engine_));
+  if (!needs_restart && !corrector_->active()) needs_restart = TAKE(replay_letters());
+  has_stale_rows_ = needs_restart || (corrector_->active() && engine_->dirty() != dirty);
   return Ok{};
 }
 
@@ -165,6 +170,7 @@ Result<bool> Task::replay_letters() {
   }
   if (!letters_->is_open() || !has_corrected_changes()) return false;
   TRY(send());
+  letters_->note_stale(versions_->uncorrected());
   TRY(letters_->finish());
   TRY(commit());
   return false;
@@ -185,20 +191,42 @@ void Task::note_doubts() {
   doubts_->report(io::wall_now().value());
 }
 
+Status Task::follow_tables() {
+  TRY(select_->refresh_tables());
+  for (TableFeed& table : tables_) TRY(table.step());
+  return versions_->follow(engine_->open());
+}
+
+// A single site's late records may still correct a window that the log has otherwise lost.
+Status Task::drop_old_versions() {
+  if (!versions_->uncorrected().empty()) {
+    const auto expiry = TAKE(retention_.expiry(*engine_));
+    if (expiry.results_from != no_time) versions_->forget_uncorrected_before(query_.windows.first_from(expiry.results_from));
+  }
+  if (!versions_->has_changed_before(engine_->open() - outage_max)) return Ok{};
+  const auto correctable_from = TAKE(retention_.correctable_from(*engine_, lake_));
+  if (correctable_from == no_time) return Ok{};
+  return versions_->drop_before(query_.windows.pane_of(std::min(correctable_from, engine_->open()) - outage_max));
+}
+
+Status Task::preview_recomputation() {
+  for (const Instant end = io::boottime_now() + correction_turn; recomputer_->is_previewing() && io::boottime_now() < end;)
+    TRY(recomputer_->step());
+  return Ok{};
+}
+
 Status Task::step() {
   TRY(follow_changes());
   if (has_stale_rows_) return Ok{};
-  if (!engine_->has_baselines()) {
-    TRY(select_->refresh_tables());
-    for (TableFeed& table : tables_) TRY(table.step());
-  }
+  TRY(follow_tables());
   // Reading on while windows are due would only pile up rows.
   if (!windows_due_)
-    TRY(feed_->step(corrector_->active() ? Duration{} : idle_wait,
+    TRY(feed_->step(corrector_->active() || recomputer_->is_previewing() ? Duration{} : idle_wait,
                     [this] { return evaluator_->outbox().size() >= outbox_max ? deliver() : Ok{}; }));
   for (const WriterDoubts& writer : upstream_->take_doubts()) doubts_->inherit(writer, io::wall_now().value());
   TRY(compute_windows());
   TRY(preview_windows());
+  TRY(preview_recomputation());
   TRY(deliver());
   return correct_from_log();
 }
@@ -240,7 +268,7 @@ Status Task::check_retention() {
   retention_problem_ = std::move(problem);
   next_retention_check_ =
       io::boottime_now() + (retention_problem_.empty() ? retention_interval : retention_interval_in_problem);
-  return Ok{};
+  return drop_old_versions();
 }
 
 Status Task::correct_from_log() {
@@ -266,7 +294,7 @@ bool Task::is_awaited_by_command(Duration age) const {
 Status Task::deliver() {
   TRY(send());
   const Duration age = io::boottime_now() - committed_at_;
-  const bool output = uncommitted_.results + uncommitted_.dead_letters > 0;
+  const bool output = !uncommitted_.empty();
   const bool has_backlog = feed_->is_behind_by(backlog_min) || (corrector_->active() && !engine_->redo().empty());
   const bool urgent = output && age >= commit_with_output && !has_backlog;
   const bool due =
@@ -274,16 +302,6 @@ Status Task::deliver() {
   const bool awaited = is_read_ && age >= (query_.windows ? commit_closed_window : commit_clock) &&
                        !feed_->is_behind_by(backlog_min) && delivered().done != committed_.front().done;
   return due || awaited || is_awaited_by_command(age) ? commit() : Ok{};
-}
-
-// See Correction::keep_to_dependent_keys().
-void Task::mark_positions(std::vector<Output>& results) const {
-  if (!evaluator_->has_tables() || corrector_->dirty().empty()) return;
-  std::vector<std::int64_t> offsets;
-  for (std::size_t i = 0; i < task_.inputs.size(); ++i) offsets.push_back(engine_->position(i));
-  const std::uint32_t mark = position_mark(offsets);
-  for (Output& result : results)
-    if (result.basis == 0) result.basis = mark;
 }
 
 Status Task::send() {
@@ -294,8 +312,9 @@ Status Task::send() {
   saw_late_ |= counts.late > 0;
   Outbox& outbox = evaluator_->outbox();
   if (!outbox.doubts.empty()) note_doubts();
+  uncommitted_.notes += TAKE(versions_->send(*publisher_));
+  if (recomputer_->take_answered()) ++uncommitted_.notes;
   if (outbox.size() == 0) return Ok{};
-  mark_positions(outbox.results);
   TRY(publisher_->send(outbox));
   uncommitted_.results += outbox.results.size();
   uncommitted_.dead_letters += outbox.dead_letters.size();
@@ -325,6 +344,7 @@ Status Task::commit() {
     doubts_->stamp(i, checkpoint);
     changes_->stamp(checkpoint);
     letters_->stamp(checkpoint);
+    versions_->stamp(checkpoint);
     checkpoint.home = task_.environment.home;
     checkpoint.done = progress.done;
     checkpoint.due = progress.due;
@@ -380,6 +400,7 @@ std::string Task::problem() {
         "its input in a lake, or raise retention.ms beyond the length of a window",
         query_.path, text::format_iso8601(WallMillis{engine_->partial()}));
   if (!corrector_->problem().empty()) return query_.path + ": " + corrector_->problem();
+  if (std::string problem = versions_->problem(); !problem.empty()) return problem;
   if (!retention_problem_.empty()) return retention_problem_;
   if (std::string problem = upstream_->problem(); !problem.empty()) return problem;
   for (const TableFeed& table : tables_)

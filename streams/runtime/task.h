@@ -11,6 +11,7 @@
 #include "streams/kafka/lake_start.h"
 #include "streams/kafka/letter_replay.h"
 #include "streams/kafka/publisher.h"
+#include "streams/kafka/recomputer.h"
 #include "streams/kafka/table_feed.h"
 #include "streams/runtime/progress.h"
 
@@ -40,17 +41,22 @@ class Task {
  private:
   struct Uncommitted {
     std::uint64_t results = 0, dead_letters = 0;
+    std::uint64_t notes = 0;  // in the topic of table versions
+
+    bool empty() const { return results + dead_letters + notes == 0; }
   };
   Status open();
   Status start_replays(const std::vector<Checkpoint>& checkpoints, bool is_new);
-  Status open_tables();
+  Status open_select_and_tables();
   Status start_engine(const std::vector<Checkpoint>& checkpoints, LakeStart& lake, bool is_new);
   Status step();
   Status follow_changes();
   Result<bool> replay_letters();
   bool has_corrected_changes() const;
   void note_doubts();
-  void mark_positions(std::vector<Output>& results) const;
+  Status follow_tables();
+  Status drop_old_versions();
+  Status preview_recomputation();
   Status compute_windows();
   Status read_early_results();
   Status recall_relayed(Millis window);
@@ -76,6 +82,7 @@ class Task {
 
   std::unique_ptr<Select> select_;
   std::unique_ptr<KafkaReader> reader_;
+  std::optional<TableVersions> versions_;
   std::deque<TableFeed> tables_;
   Lake lake_;
   Retention retention_;
@@ -89,6 +96,7 @@ class Task {
   std::optional<Corrector> corrector_;
   std::optional<Publisher> publisher_;
   std::optional<LetterReplay> letters_;
+  std::optional<Recomputer> recomputer_;
 
   std::vector<Checkpoint> committed_;
   Instant committed_at_{}, next_late_run_{}, next_preview_{}, next_retention_check_{};

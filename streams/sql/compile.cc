@@ -232,6 +232,7 @@ Status use_rewritten(sqlite::Database& database, Draft& draft, Compiled& compile
   if (!query.alarm.empty()) mark_conditions(draft.tree->cores.front().results, compiled.results);
   compiled.locality = compiled.uses_previous ? Locality::fleet : locality_of(draft);
   compiled.doubt = std::move(draft.first_doubt);
+  compiled.whole_division = std::move(draft.whole_division);
   add_may_equal(database, draft.joined_expressions.size());
   const std::string rewritten = draft.text();
   if (rewritten.size() > sql_bytes_max)

@@ -29,6 +29,7 @@ struct Compiled {
   std::vector<ResultField> results;
   ColumnNames reads, compared_as_numbers;
   std::string doubt;  // a mistake with which a query file keeps running
+  std::string whole_division;  // see Select::check_as_new()
   Locality locality = Locality::fleet;
   bool uses_previous = false;
   bool reads_clock = false;    // 'now' is the machine's time, not the record's

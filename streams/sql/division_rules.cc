@@ -2,6 +2,7 @@
 // SQLite would divide only the first as a whole number. This rule makes the divisions of such values keep the fraction.
 #include <algorithm>
 
+#include "common/text/numbers.h"
 #include "streams/sql/rules.h"
 
 namespace edgelog::streams {
@@ -53,11 +54,53 @@ bool is_watched_in_file(const Draft& draft, const Expression& division) {
          (find_part(division, is_amount) != nullptr || plain(division.operands[1]).form == Expression::Form::column);
 }
 
+// What a subquery, or a table of the outermost WITH, selects for this column. Null if that is not plain to see.
+const Expression* selected_for(const Draft& draft, const Expression& column) {
+  if (column.item == nullptr) return nullptr;
+  const SelectTree* select = column.item->select.get();
+  for (const SelectTree::With& with : draft.tree->with)
+    if (select == nullptr && with.name == column.item->name) select = with.select.get();
+  const std::vector<Column>& columns = column.item->columns;
+  if (select == nullptr || select->cores.size() != 1 || select->cores[0].results.size() != columns.size()) return nullptr;
+  for (std::size_t i = 0; i < columns.size(); ++i)
+    if (&columns[i] == column.column) return &select->cores[0].results[i].expression;
+  return nullptr;
+}
+
+// It errs towards no, since the query then still reports a fraction that it has dropped.
+bool is_whole(const Draft& draft, const Expression& written) {
+  const Expression& value = plain(written);
+  const auto is_so = [&](const Expression& each) { return each.kind == Kind::null || is_whole(draft, each); };
+  if (value.form == Expression::Form::number) return std::ranges::all_of(value.name, text::is_digit);
+  if (value.form == Expression::Form::cast) return value.name.find("int") != std::string::npos;
+  if (calls(value, {"count"}) || is_truth_value(value)) return true;
+  if (value.select) return value.select->cores.size() == 1 && is_so(value.select->cores[0].results[0].expression);
+  if (value.column != nullptr && value.column->origin != Column::Origin::computed)
+    return value.kind == Kind::number || value.kind == Kind::boolean;
+  if (const Expression* const selected = selected_for(draft, value)) return is_so(*selected);
+  if (is_operation(value, {"+", "-", "*"}) || calls(value, {"sum", "abs"})) return std::ranges::all_of(value.operands, is_so);
+  const std::vector<const Expression*> choices = alternatives(value);
+  return !choices.empty() && std::ranges::all_of(choices, [&](const Expression* each) { return is_so(*each); });
+}
+
+void note_whole_division(Draft& draft, const Expression& division) {
+  if (!draft.query.strict || !draft.whole_division.empty() || !is_whole(draft, division.operands[0]) ||
+      !is_whole(draft, division.operands[1]))
+    return;
+  draft.whole_division = draft
+                             .refuse(division,
+                                     "{0} divides whole numbers, so it drops the fraction, as 7 / 2 gives 3; write 1.0 "
+                                     "* {0} to keep it, or CAST({0} AS INTEGER) to drop it",
+                                     draft.written(division))
+                             .what;
+}
+
 // See differences.h. Whoever makes seconds of milliseconds means to lose the fraction.
 void watch_division(Draft& draft, const Expression& division, std::string_view ending) {
   if (!(draft.query.is_question() || is_watched_in_file(draft, division)) || time_unit_of(division) != TimeUnit::none)
     return;
   if (asks_for_whole_number(draft, division)) return;
+  note_whole_division(draft, division);
   draft.replace(division.operands[0].last + 1, ",");
   draft.wrap(division, "noted_quotient(", ending);
 }

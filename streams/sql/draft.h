@@ -54,6 +54,7 @@ class Draft {
 
   const Query& query;
   std::string first_doubt;
+  std::string whole_division;  // see Select::check_as_new()
   std::vector<Token> tokens;
   std::optional<SelectTree> tree;               // nothing if the parser does not know the syntax
   ColumnNames compared_as_numbers;              // columns of tables that need an index on comparable()

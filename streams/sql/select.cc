@@ -74,6 +74,11 @@ std::string Select::doubt() const {
   return query_.is_question() || sentences.empty() ? "" : query_.sql_error(Code::invalid, sentences.front()).what;
 }
 
+Status Select::check_as_new() const {
+  if (compiled_.whole_division.empty()) return Ok{};
+  return Error{Code::invalid, compiled_.whole_division};
+}
+
 Millis Select::now() const {
   if (query_.is_question()) return query_.asked_at;
   if (query_.windows) return query_.windows.end_of(sources_.front().window);

@@ -58,6 +58,8 @@ class Select {
   const Differences& differences() const { return differences_; }  // of a question
   // A mistake in the SELECT with which a query file keeps running, or a note on a question; empty if there is none.
   std::string doubt() const;
+  // Refuses what only a query that has run may keep: a division of amounts that are whole numbers.
+  Status check_as_new() const;
   Locality locality() const { return compiled_.locality; }
   Previous& previous() { return previous_; }
 

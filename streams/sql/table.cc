@@ -52,6 +52,7 @@ Status Table::located(Status status) const {
 }
 
 Status Table::load() {
+  ++loads_;
   if (!is_of_file()) return located(load_topic());
   loaded_ = {};
   file_.reset();
@@ -180,6 +181,7 @@ Result<bool> Table::needs_only_key(const Compiled& select) {
 }
 
 Status Table::index(const Compiled& select) {
+  TRY(located(find_used_columns(select)));
   for (const auto& [table, column] : select.compared_as_numbers)
     if (table == spec_.name)
       TRY(located(database_.execute(fmt::format("CREATE INDEX IF NOT EXISTS {} ON {} (comparable({}))",

@@ -141,6 +141,7 @@ OTHER_COMMANDS = {
     'ask a site, and fail without its answer': ['agent logs', 'agent settings', 'agent try', 'fleet *', 'send'],
     "read a lake's files": ['lake copy', 'lake repair', 'lake fetch'],
     'stores its requests as `lake erase` does': ['erase'],
+    'asks a query, and fails without its answer': ['recompute'],
     'need a second cluster': ['migrate'],
     'read orders as `fleet` does': ['agent replace-ca'],
     'are other programs': ['setup', 'agent invite', 'agent revoke', 'agent enrolled', 'alert test'],

@@ -85,15 +85,53 @@ class Defaults(live.TestCase):
             ['running', '1h', 'running', '1w in Asia/Kolkata'],
         )
 
-    def test_no_division_stops_a_query(self):
-        self.stage.query(
-            'shares', 'SELECT key, count(*) / 2 AS n, 1 / sum(0) AS m FROM t GROUP BY key', COUNT[1], 'window = "1h"'
-        )
+    def test_hours_in_a_select_take_the_zone_of_the_sites_and_keep_it(self):
+        def hours(name):
+            found = self.stage.results(name)
+            return lambda: [row['hour'] for _, row in found.all()]
+
+        lines = "SELECT strftime('%H:%M', event_time) AS hour FROM t", COUNT[1]
+        self.stage.topic('edgelog.sites', **{'cleanup.policy': 'compact'})
+        self.stage.send('t', {}, TODAY - DAY)
+        self.stage.query('old', *lines)
+        self.stage.query('edited', "SELECT '' AS hour FROM t", COUNT[1])
+        instance, old, edited = self.stage.start(), hours('old'), hours('edited')
+        eventually(lambda: old() + edited(), ['00:00', ''])
+        self.assertEqual(instance.stop(), 0)
+        self.stage.drop_from_checkpoints('old', 't', 'zone')
+        self.label('delhi', 'Asia/Kolkata')
+        for name in ('new', 'edited'):
+            self.stage.query(name, *lines)
+        self.stage.query('short', *lines, 'window = "1h"')
+        instance.start()
+        new, short = hours('new'), self.stage.results('short')
+        eventually(new, ['05:30'])
+        eventually(short.final, {('', TODAY - DAY): {'hour': '05:30'}})
+        instance.await_ready()
+        self.assertEqual(instance.stop(), 0)
+        self.label('lima', 'America/Lima')
+        self.stage.query('later', *lines)
+        self.stage.send('t', {}, TODAY - DAY)
+        self.stage.flush()
+        instance.start()
+        eventually(lambda: old() + edited() + new(), ['00:00', '00:00', '', '05:30', '05:30', '05:30'])
+        says(instance, 'later', r'times of day need a time zone.*zone = ')
+
+    def test_a_division_of_whole_numbers_keeps_a_new_query_from_starting_and_stops_none(self):
+        lines = 'SELECT key, count(*) / 2 AS n, 1 / sum(0) AS m FROM t GROUP BY key', COUNT[1], 'window = "1h"'
+        self.stage.query('shares', *COUNT, 'window = "1h"')
+        self.stage.send('t', {}, TODAY - 2 * DAY)
+        instance = self.stage.start()
+        self.expect('shares', {TODAY - 2 * DAY: 1})
+        self.assertEqual(instance.stop(), 0)
+        for name in ('shares', 'new'):
+            self.stage.query(name, *lines)
         for _ in range(3):
             self.stage.send('t', {}, TODAY - DAY)
-        instance = self.stage.start()
-        self.expect('shares', {TODAY - DAY: 1})
-        instance.await_ready()
+        self.stage.flush()
+        instance.start()
+        self.expect('shares', {TODAY - 2 * DAY: 1, TODAY - DAY: 1})
+        says(instance, 'new', r'count\(\*\) / 2 divides whole numbers.*1\.0 \* count')
 
     def test_a_join_waits_for_the_first_copy_of_its_source_but_not_for_an_empty_table(self):
         database = self.enterContext(contextlib.closing(sqlite3.connect(self.folder / 'cards.db', isolation_level=None)))

@@ -80,7 +80,7 @@ class Warnings(TwoServices):
         self.assertEqual(instance.json(f'/queries/{name}')['state'], 'running')
 
     def test_a_query_with_a_likely_mistake_is_ready_and_status_names_the_mistake(self):
-        self.near.query('share', 'SELECT count(*) / 2 AS n FROM t', *COUNT[1:])
+        self.near.query('share', 'SELECT count(*) / 2 AS n FROM t', *COUNT[1:], 'strict = false')
         self.near.send('t', {}, TODAY - DAY)
         instance = self.near.start()
         self.warns(instance, 'share', 'dropped its fraction')
@@ -98,7 +98,7 @@ class Warnings(TwoServices):
             'kwh': ('wh / 1000', 1, 'dropped its fraction'),
         }
         for name, (expression, _, _) in traps.items():
-            self.near.query(name, f'SELECT {expression} AS n FROM t', fields)
+            self.near.query(name, f'SELECT {expression} AS n FROM t', fields, 'strict = false' * (name == 'kwh'))
         remedies = 'CAST(floor(x) AS INTEGER) + floor(1.0 * wh / 1000) + CAST(wh / 1000 AS INT)'
         self.near.query('meant', f'SELECT {remedies} AS n FROM t', fields)
         self.near.send('t', {'x': 2.7, 'wh': 1500})

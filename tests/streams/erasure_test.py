@@ -2,6 +2,7 @@
 
 import json
 import subprocess
+from datetime import UTC, datetime
 
 from tests.streams import live
 from tests.streams.buildings import DAY, HOUR
@@ -45,7 +46,7 @@ class Erasures(live.TestCase):
         (self.stage.dir / 'new').rename(self.stage.dir / 'rooms.csv')
 
     def start_bills(self) -> tuple[Marked, dict]:
-        """Two tenants have bills at a price of 10, and then the price becomes 20."""
+        """Two tenants have bills at a price of 10, and then the price becomes 30."""
         self.stage.query('bills', *BILLS, 'window = "1d"', 'tables.rooms = "rooms.csv"')
         self.reprice(10)
         for at in DAYS:
@@ -101,7 +102,7 @@ class Erasures(live.TestCase):
         self.enter('ams/1', DAYS[0] + HOUR, 3)
         eventually(days.sums, wanted | {('ams/1', DAYS[0]): 2})
 
-    def test_a_result_that_names_the_person_is_not_repeated_by_its_retraction(self):
+    def test_a_result_that_names_the_person_is_retracted_for_consumers_and_hidden_from_readers(self):
         self.stage.query('cards', 'SELECT card AS key, card, count(*) AS n FROM t GROUP BY card', CARD, 'window = "1d"')
         self.enter('ams/1', DAYS[0], 1)
         self.enter('ams/1', DAYS[0] + 1, 7)
@@ -111,7 +112,8 @@ class Erasures(live.TestCase):
         self.assertIn('no edgelog-streams runs it', self.erase('--wait', '1s', code=1))
         instance.start().await_ready()
         self.assertIn('The query cards is up to date', self.erase())
-        self.assertEqual(len(found.all()), 2)
+        self.assertEqual({key for key, _ in found.final()}, {'1'})
+        self.assertEqual([key for key, _ in self.shown('cards')], ['1'])
 
     def test_a_condition_applies_to_the_columns_that_carry_its_field(self):
         stage, day = self.stage, 'window = "1d"'
@@ -186,23 +188,54 @@ class Erasures(live.TestCase):
         self.erase(topic='gone')
         self.assertEqual(self.shown('gone'), [])
 
-    def test_an_erasure_reprices_only_the_results_that_depend_on_it(self):
+    def test_an_erasure_reprices_no_result(self):
         found, wanted = self.start_bills()
         self.erase()
-        self.assertEqual(found.sums(), wanted | {('Alder', DAYS[0]): 30})
+        self.assertEqual(found.sums(), wanted | {('Alder', DAYS[0]): 10})
 
-    def test_an_undone_import_reprices_only_its_own_results_and_leaves_no_copies(self):
+    def test_an_undone_import_reprices_no_result_and_leaves_no_copies(self):
         self.stage.query('doors', 'SELECT key, 1 AS n FROM t', 'from.t = {}')
         found, wanted = self.start_bills()
         file = self.folder / 'old.json'
         file.write_text(''.join(json.dumps({'time': at, 'device': 'old', 'card': 5}) + '\n' for at in DAYS))
         words = 'import', file, '--site', 'ams', '--topic', 't', '--yes'
         self.edgelog(*words)
-        eventually(found.sums, wanted | {('Cedar', at): 30 for at in DAYS})
+        eventually(found.sums, wanted | {('Cedar', at): 10 for at in DAYS})
         eventually(lambda: len(self.shown('doors')), 7)
         self.edgelog(*words, '--undo')
         eventually(found.sums, wanted)
         self.assertEqual(len(self.shown('doors')), 5)
+
+    def test_an_erasure_in_an_open_window_raises_no_alarm_and_mutes_none(self):
+        stage = self.stage
+        stage.topic('opened')
+        unbadged = 'SELECT key, 1 AS n FROM opened WHERE key NOT IN (SELECT key FROM t)'
+        lines = CARD, 'from.opened = {}', 'window = "1h"', 'alarm = "No badge"', 'start = "earliest"'
+        stage.query('unbadged', unbadged, *lines, 'wait = "3d"')
+        for door in ('front', 'side', 'back'):
+            stage.send('opened', {}, TODAY - DAY, key=f'ams/{door}')
+        self.enter('ams/front', TODAY - DAY, 7)
+        self.enter('ams/side', TODAY - DAY, 1)
+        instance, found = stage.start().await_ready(), Marked(stage, 'unbadged')
+        self.erase()
+        self.assertEqual(instance.stop(), 0)
+        stage.query('unbadged', unbadged, *lines)
+        instance.start()
+        eventually(
+            lambda: {key: marks for (key, _), marks in zip(found.all(), found.marks, strict=True)},
+            {'ams/back': {'edgelog.alarm'}, 'ams/front': {'edgelog.again'}},
+        )
+
+    def test_the_next_holder_keeps_the_windows_that_look_back_into_the_period(self):
+        self.stage.query('use', 'SELECT key, total(consumption(card)) AS n FROM t GROUP BY key', CARD, 'window = "1d"')
+        for hours in range(1, 72, 6):
+            self.enter('ams/1', DAYS[0] + hours * HOUR, 100 + hours)
+        self.stage.start()
+        eventually(Marked(self.stage, 'use').sums, {('ams/1', DAYS[0] + day * DAY): n for day, n in enumerate((18, 24, 24))})
+        moved = datetime.fromtimestamp((DAYS[0] + DAY) / 1000, UTC).isoformat()
+        self.edgelog('erase', 't', '--where', 'key=ams/1', '--to', moved, '--yes')
+        left = {value['window_start_ms']: value.get('n') for _, value in self.shown('use')}
+        self.assertEqual(left, {DAYS[0] + DAY: 18, DAYS[0] + 2 * DAY: 24})
 
     def test_a_window_that_has_lost_records_keeps_its_result_and_is_reported(self):
         self.stage.query('days', *COUNTS, 'window = "1d"')

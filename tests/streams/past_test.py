@@ -60,7 +60,7 @@ class Past(live.TestCase):
         self.assertEqual(instance.stop(), 0)
         self.assertEqual(found.values('n'), [12])
 
-    def test_a_late_record_reprices_only_the_results_that_depend_on_it(self):
+    def test_a_late_record_counts_at_the_price_of_its_window(self):
         def set_price(price):
             (self.stage.dir / 'new').write_text(f'room,tenant,price\nams/1,Alder,{price}\nams/2,Birch,{price}\n')
             (self.stage.dir / 'new').rename(self.stage.dir / 'rooms.csv')
@@ -83,7 +83,7 @@ class Past(live.TestCase):
         eventually(lambda: self.stage.send('u', {}) or price.values('n')[-1:], [20])
         for at in days:
             self.send('ams/1', at, 1)
-            eventually(found.sums, wanted := wanted | {('Alder', at): 40})
+            eventually(found.sums, wanted := wanted | {('Alder', at): 20})
 
     def test_an_import_counts_down_a_chain_without_alarms_until_it_is_undone(self):
         hours, yesterday = ('from.hours.n = "integer"', 'window = "1d"'), TODAY - 2 * DAY

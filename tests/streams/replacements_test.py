@@ -122,6 +122,6 @@ class Replacements(live.TestCase):
         self.set_price(2)
         instance.start()
         self.record(REPLACED)
-        eventually(bills.sums, self.days(120), 60)
+        eventually(bills.sums, self.days(60), 60)
         self.record(REPLACED | {'old_last': 110, 'new_first': 5020})
         eventually(bills.sums, {place: n for place, n in self.days(0).items() if n}, 60)

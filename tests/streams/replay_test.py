@@ -73,6 +73,6 @@ class Replays(live.TestCase):
         instance.start()
         self.assertIn('Replayed 2 dead letters', self.replay().stdout)
         self.assertIn('nothing to replay', self.replay().stdout)
-        self.assertEqual(bills.sums(), {('ams/1', OLD): 30, ('ams/2', OLD): 10})
+        self.assertEqual(bills.sums(), {('ams/1', OLD): 15, ('ams/2', OLD): 10})
         self.assertEqual(total.sums(), {('ams/1', 0): 1.5, ('ams/2', 0): 1})
         self.assertEqual(bills.marks[2:], [{'edgelog.again'}])

@@ -29,7 +29,7 @@ class Sites(live.TestCase):
             lambda: {(TODAY - at) // DAY: row['n'] for (each, at), row in self.found.final().items() if each == key}, wanted
         )
 
-    def test_a_late_record_reprices_no_other_site(self):
+    def test_a_late_site_gets_the_prices_of_its_windows(self):
         prices = self.stage.dir / 'prices.csv'
         prices.write_text('name,price\nday,10\n')
         self.send('ams/a', 9, 3)
@@ -45,9 +45,9 @@ class Sites(live.TestCase):
         prices.with_suffix('.new').write_text('name,price\nday,20\n')
         prices.with_suffix('.new').rename(prices)
         self.send('rio/a', 9)
-        self.expect('rio', {9: 20})
+        self.expect('rio', {9: 10})
         self.send('rio/a', 3)
-        self.expect('rio', {9: 20, 3: 20})
+        self.expect('rio', {9: 10, 3: 10})
         self.expect('ams', {9: 10, 3: 10})
 
     def test_a_quiet_partition_blocks_no_total_over_sites(self):

@@ -39,6 +39,19 @@ TEST(Acls, NothingIsAllowedWithoutAMatchingAllow) {
   EXPECT_FALSE(may({allow(read, "*", Pattern::prefixed)}, read, "doors"));
 }
 
+TEST(Acls, NoWildcardReachesTheTablesOfAnotherQuery) {
+  constexpr std::string_view tables = "edgelog.tables.bills";
+  EXPECT_FALSE(may({allow(all, "*"), allow(read, "edgelog.", Pattern::prefixed)}, read, tables));
+  EXPECT_FALSE(may({allow(write, "*")}, write, tables));
+  EXPECT_TRUE(may({allow(read, "*")}, describe, tables));
+  EXPECT_TRUE(may({allow(read, "edgelog.tables.", Pattern::prefixed)}, read, tables));
+  Acl runs = allow(write, "edgelog-streams.b", Pattern::prefixed);
+  runs.resource = Resource::transactional_id;
+  EXPECT_TRUE(may({allow(read, "*"), runs}, read, tables));
+  EXPECT_FALSE(may({allow(read, "*"), runs}, read, "edgelog.tables.costs"));
+  EXPECT_FALSE(may({runs}, read, tables));
+}
+
 TEST(Acls, ADenyWinsAndImpliesNothing) {
   EXPECT_FALSE(may({allow(all, "doors"), deny(read, "d", Pattern::prefixed)}, read, "doors"));
   EXPECT_TRUE(may({allow(read, "*"), deny(read, "doors")}, describe, "doors"));

@@ -1,0 +1,164 @@
+"""A window keeps the lookup tables of its time, until `edgelog recompute` applies the present to it."""
+
+import contextlib
+import json
+import sqlite3
+import sys
+
+from tests.streams import live
+from tests.streams.buildings import DAY, HOUR
+from tests.streams.edits_test import says
+from tests.streams.past_test import TODAY, Marked
+from tests.streams.stage import eventually
+from tests.support import harness
+
+DAYS = TODAY - 9 * DAY, TODAY - 3 * DAY
+BILLS = 'SELECT tenant AS key, sum(n) * {} AS n FROM t JOIN rooms USING (key) GROUP BY tenant'
+FILE = 'tables.rooms = "rooms.csv"'
+
+
+def bills(*amounts):
+    return {(tenant, DAYS[day]): n for tenant, day, n in amounts}
+
+
+class Versions(live.TestCase):
+    def setUp(self):
+        super().setUp()
+        self.stage = self.open_stage(self.open_log())
+        self.stage.topic('t', 2)
+
+    def use(self, key, at, n=1):
+        self.stage.send('t', {'n': n}, at, key=key, partition=int(key.startswith('rio')))
+        self.stage.flush()
+
+    def let(self, *rows):
+        (self.stage.dir / 'new').write_text('\n'.join(['key,tenant,floor', *(f'{row},1' for row in rows), '']))
+        (self.stage.dir / 'new').rename(self.stage.dir / 'rooms.csv')
+
+    def declare(self, sql, *lines):
+        self.stage.query('bills', sql, 'from.t.n = "integer"', 'window = "1d"', 'wait = "0"', *lines)
+
+    def start_bills(self, *lines):
+        self.declare(BILLS.format(1), *lines)
+        for at in DAYS:
+            self.use('ams/1', at)
+            self.use('rio/1', at)
+        self.instance, self.found = self.stage.start(), Marked(self.stage, 'bills')
+        self.wanted = {(tenant, at): 1 for tenant in ('Alder', 'Birch') for at in DAYS}
+        eventually(self.found.sums, self.wanted)
+
+    def restart(self):
+        self.assertEqual(self.instance.stop(), 0)
+        self.instance.start()
+        eventually(lambda: self.instance.json('/queries/bills').get('guarantee'), 'exactly once')
+
+    def edgelog(self, *words, code=0):
+        done = self.call('edgelog', *words, '--brokers', self.stage.brokers)
+        self.assertEqual(done.returncode, code, done.stdout + done.stderr)
+        return done.stdout + done.stderr
+
+    def recompute(self, *flags, code=0):
+        return self.edgelog('recompute', 'bills', *flags, code=code)
+
+    def stored_tenants(self):
+        newest, consumer = {}, self.stage.results('edgelog.tables.bills').consumer
+        while messages := consumer.consume(1000, 0.5):
+            newest |= {message.key(): json.loads(message.value() or '{}') for message in messages}
+        return sorted(value['row']['tenant'] for value in newest.values() if 'row' in value)
+
+    def test_a_late_record_and_a_corrected_lease_each_bill_one_tenant(self):
+        self.let('ams/1,Alder', 'rio/1,Birch')
+        self.start_bills(FILE)
+        self.let('ams/1,Cedar', 'rio/1,Hazel')
+        eventually(self.stored_tenants, ['Alder', 'Birch', 'Cedar', 'Hazel'])
+        self.instance.kill()
+        self.instance.start()
+        self.use('ams/1', DAYS[0] + HOUR)
+        eventually(self.found.sums, self.wanted | bills(('Alder', 0, 2)))
+
+        self.assertIn('no row of rooms has ever had am ', self.recompute('--from', '4d', '--table', 'rooms=am', '--yes', code=1))
+        self.assertIn('changed 0 results, added 1 and retracted 1', self.recompute('--from', '4d', '--table', 'rooms=ams', '--yes'))
+        leased = bills(('Alder', 0, 2), ('Birch', 0, 1), ('Cedar', 1, 1), ('Birch', 1, 1))
+        self.assertEqual(self.found.sums(), leased)
+        self.use('ams/1', DAYS[1] + HOUR)
+        eventually(self.found.sums, leased | bills(('Cedar', 1, 2)))
+
+    def test_a_new_select_is_previewed_and_reaches_every_reader_without_alarms(self):
+        total = 'SELECT sum(n) AS n FROM bills', 'from.bills.n = "integer"', 'window = "1d"', 'wait = "0"'
+        self.stage.query('total', *total, 'alarm = "Billed"', 'start = "earliest"')
+        self.stage.query('copy', 'SELECT key FROM t', 'from.t = {}')
+        self.let('ams/1,Alder', 'rio/1,Birch')
+        self.start_bills(FILE, 'split = true')
+        totals, copy = Marked(self.stage, 'total'), self.folder / 'copy.db'
+        self.start('reader', sys.executable, harness.ROOT / 'examples/read_results.py', self.stage.brokers, 'bills', copy)
+        eventually(totals.sums, {('', at): 2 for at in DAYS})
+        self.let('ams/1,Cedar', 'rio/1,Birch')
+        self.declare(BILLS.format(10) + " HAVING tenant <> 'Birch'", FILE, 'split = true')
+        self.restart()
+
+        preview = self.recompute('--from', 'start', '--dry-run')
+        self.assertIn('would change 2 results, add 0 and retract 2', preview)
+        self.assertRegex(preview, r'00:00:00 Alder: {"n":1} -> {"n":10}')
+        self.assertIn('would change by: n +16.', preview)
+        self.assertEqual(self.found.sums(), self.wanted)
+        for said in ('changed 1 result, added 0 and retracted 1', 'changed 0 results'):
+            self.assertIn(said, self.recompute('--from', 'start', '--to', '5d', '--yes'))
+            self.assertEqual(self.found.sums(), bills(('Alder', 0, 10), ('Alder', 1, 1), ('Birch', 1, 1)))
+            self.assertEqual(totals.sums(), {('', DAYS[0]): 10, ('', DAYS[1]): 2})
+        self.assertEqual({frozenset(marks) for marks in totals.marks[2:]}, {frozenset({'edgelog.again'})})
+
+        def copied():
+            with contextlib.closing(sqlite3.connect(copy)) as database, contextlib.suppress(sqlite3.OperationalError):
+                return {(key, at): json.loads(value)['n'] for key, at, _, value in database.execute('SELECT * FROM results')}
+
+        eventually(copied, self.found.sums())
+        self.assertIn('without windows', self.edgelog('recompute', 'copy', '--from', '1d', code=1))
+        self.stage.delete_records('t', 1)
+        self.assertIn('keep their results', self.recompute('--from', 'start', '--yes', code=1))
+        self.assertEqual(self.found.sums(), bills(('Alder', 0, 10), ('Alder', 1, 10)))
+
+    def test_a_correction_of_windows_with_unknown_tables_is_a_fault_that_names_its_remedy(self):
+        self.let('ams/1,Alder', 'rio/1,Birch')
+        self.start_bills(FILE)
+        self.declare(BILLS.format('max(floor)'), FILE)
+        self.restart()
+        self.use('ams/1', DAYS[0] + HOUR, 7)
+        says(self.instance, 'bills', 'are not known')
+        self.restart()
+        remedy = says(self.instance, 'bills', '`edgelog (recompute bills .* --table rooms)`')[1].split()
+        self.assertEqual(self.found.sums(), self.wanted)
+        self.assertIn('are not known', self.edgelog('erase', 't', '--where', 'n=1', '--to', '5d', '--yes', code=1))
+        self.assertIn('with --table rooms', self.recompute('--from', '10d', '--yes', code=1))
+        self.edgelog(*remedy, '--yes')
+        self.assertEqual(self.found.sums(), bills(('Alder', 0, 7), ('Alder', 1, 1), ('Birch', 1, 1)))
+        self.instance.await_ready()
+
+    def test_the_versions_of_a_topic_lose_its_erased_rows(self):
+        self.stage.topic('rooms', **{'cleanup.policy': 'compact', 'min.compaction.lag.ms': str(DAY)})
+        for key, tenant in (('ams/1', 'Alder'), ('rio/1', 'Birch')):
+            self.stage.send('rooms', {'tenant': tenant}, key=key)
+        self.start_bills('tables.rooms = { topic = "rooms", fields.tenant = "text" }')
+        for key, tenant in (('ams/1', 'Cedar'), ('rio/1', 'Hazel')):
+            self.stage.send('rooms', {'tenant': tenant}, key=key)
+        eventually(lambda: self.stage.flush() or self.stored_tenants(), ['Alder', 'Birch', 'Cedar', 'Hazel'])
+        self.use('rio/1', DAYS[1] + HOUR)
+        eventually(self.found.sums, self.wanted | bills(('Birch', 1, 2)))
+        self.edgelog('erase', 'rooms', '--where', 'tenant=Alder', '--yes')
+        self.assertEqual(self.stored_tenants(), ['Birch', 'Cedar', 'Hazel'])
+
+    def test_an_sqlite_table_gets_back_its_twin_rows_and_its_exact_values(self):
+        database = self.enterContext(contextlib.closing(sqlite3.connect(self.stage.dir / 'b.db', isolation_level=None)))
+        database.executescript(
+            "CREATE TABLE r (v COLLATE NOCASE); INSERT INTO r VALUES ('a'), ('a'), ('A'), (2), (2.5), (3.0), (x'00ff'), (NULL)"
+        )
+        values = "SELECT (SELECT group_concat(q, ' ') FROM (SELECT quote(v) AS q FROM r ORDER BY 1)) || ' ' || count(*) AS n FROM t"
+        self.declare(values, 'tables.r = "b.db"')
+        self.use('ams/1', DAYS[0])
+        self.instance, found, first = self.stage.start(), Marked(self.stage, 'bills'), "'A' 'a' 'a' 2 2.5 3.0 NULL X'00FF'"
+        eventually(found.sums, {('', DAYS[0]): f'{first} 1'})
+        database.executescript("DELETE FROM r WHERE rowid <> 3; INSERT INTO r VALUES ('a'), ('b'), ('b')")
+        self.restart()
+        self.use('ams/1', DAYS[0])
+        eventually(found.sums, {('', DAYS[0]): f'{first} 2'})
+        self.recompute('--from', 'start', '--table', 'r', '--yes')
+        self.assertEqual(found.sums(), {('', DAYS[0]): "'A' 'a' 'b' 'b' 2"})
