@@ -2,7 +2,7 @@ edgelog_library(cli/fleet DEPENDS ops_adapters common_csv common_enrol common_fl
 edgelog_library(cli/lake DEPENDS ops_adapters common_csv lake_rescue lake_settings)
 edgelog_library(cli/import/file HOT DEPENDS ops_adapters common_config common_csv common_meter)
 edgelog_library(cli/import DEPENDS cli_import_file cli_lake common_meter)
-edgelog_library(cli/erase DEPENDS cli_import ops_erase)
+edgelog_library(cli/erase DEPENDS cli_import ops_erase streams_query)
 edgelog_library(cli/backup DEPENDS cli_erase cloud-broker_restore_drivers common_enrol lake_rescue)
 edgelog_library(cli/migrate DEPENDS cli_erase)
 edgelog_library(cli/pipeline DEPENDS cli_fleet ops_pipeline streams_query edge-agent_adapters)

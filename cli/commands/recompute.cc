@@ -178,7 +178,7 @@ class RecomputeCommand {
     Cluster& cluster = call_.cluster();
     std::map<std::string, RecomputeAnswer> answers;
     const Reader::Visit take = [&](const EventView& record) {
-      if (record.key().contains('/')) return true;  // a table's version
+      if (record.key().contains(':')) return true;  // a table's version
       if (auto answer = parse_recompute_answer(record.value()); answer && answer->id == request_.id)
         answers[std::string(record.key())] = std::move(*answer);
       return true;

@@ -72,6 +72,12 @@ Result<std::vector<ListedEntry>> read_undone_entries(Cluster& cluster) {
   return entries;
 }
 
+Result<bool> lake_has_rows(Cluster& cluster, const lake::Request& request) {
+  UndoneEntry period{.from_ms = INT64_MAX};
+  TRY(add_times_in_lake(cluster, request, period));
+  return period.from_ms < period.to_ms;
+}
+
 Status list_lake_periods(Cluster& cluster, const cli::Lakes& lakes, const std::vector<lake::Request>& requests) {
   for (const lake::Request& request : requests) {
     const auto reads_topic = [&](const cli::QueryLink& query) {

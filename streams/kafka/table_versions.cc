@@ -59,7 +59,7 @@ Status TableVersions::read_stored(KafkaReader& reader, const UndoneList& undone,
     bool is_erased = false;
   };
   std::map<std::string, Stored, std::less<>> newest;  // by key
-  const std::string own = task_.name() + '/';
+  const std::string own = task_.name() + ':';
   const auto take = [&](const Record& record) -> Status {
     if (!record.key || !record.key->starts_with(own)) return Ok{};
     if (record.value)
@@ -126,7 +126,7 @@ Result<std::size_t> TableVersions::send_unsaved(Publisher& publisher, std::size_
                                            spec.place, result_bytes_max)};
     const std::string from = key.second == no_time ? "" : std::to_string(key.second);
     TRY(publisher.send_to_tables_topic(
-        fmt::format("{}/{}/{:016x}/{}", task_.name(), spec.name, uplink::sha256_prefix(key.first), from), value));
+        fmt::format("{}:{}:{:016x}:{}", task_.name(), spec.name, uplink::sha256_prefix(key.first), from), value));
   }
   return unsaved.size();
 }

@@ -1,0 +1,12 @@
+#pragma once
+// The windows of a running query, for a command that has only its checkpoints.
+#include <string_view>
+
+#include "streams/core/windows.h"
+
+namespace edgelog::streams {
+
+// Takes Query::grid. Gives no windows for "none", nor for a zone that this machine does not know.
+Windows windows_of_grid(std::string_view grid);
+
+}  // namespace edgelog::streams
