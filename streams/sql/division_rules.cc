@@ -59,7 +59,7 @@ const Expression* selected_for(const Draft& draft, const Expression& column) {
   if (column.item == nullptr) return nullptr;
   const SelectTree* select = column.item->select.get();
   for (const SelectTree::With& with : draft.tree->with)
-    if (select == nullptr && with.name == column.item->name) select = with.select.get();
+    if (select == nullptr && with.name == column.item->name && with.select->cores.back().last < column.first) select = with.select.get();
   const std::vector<Column>& columns = column.item->columns;
   if (select == nullptr || select->cores.size() != 1 || select->cores[0].results.size() != columns.size()) return nullptr;
   for (std::size_t i = 0; i < columns.size(); ++i)
