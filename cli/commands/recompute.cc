@@ -70,7 +70,8 @@ std::string windows_text(RecomputeAnswer::Period period) {
 
 std::string example_text(const RecomputeAnswer::Example& example) {
   const auto rows = [](const std::string& json) { return json.empty() ? "no result" : json; };
-  return fmt::format("{} {}: {} -> {}", second_text(example.window_ms), example.key, rows(example.before), rows(example.after));
+  return fmt::format("{} {}: {} -> {}", second_text(example.window_ms), example.key, rows(example.before),
+                     rows(example.after));
 }
 
 std::string sums_text(const RecomputeAnswer& answer) {
@@ -111,7 +112,8 @@ class RecomputeCommand {
     request_.tables = call_.texts("table");
     if (request_.tables.size() > backdated_tables_max)
       return Error{Code::invalid, fmt::format("--table: expected at most {}", backdated_tables_max)};
-    if (!call_.has("from")) return Error{Code::invalid, "expected --from with the first day to compute again, or start"};
+    if (!call_.has("from"))
+      return Error{Code::invalid, "expected --from with the first day to compute again, or start"};
     return Ok{};
   }
 
@@ -121,7 +123,8 @@ class RecomputeCommand {
       const auto zones = TAKE(read_site_zones(call_.cluster().options()));
       query_.zone = zones.differ() ? "UTC" : zones.common();
       if (zones.differ() && (depends_on_zone("from") || depends_on_zone("to")))
-        return Error{Code::invalid, "the sites have several time zones, so a time needs its offset, as in 2026-12-17T00:00:00+01:00"};
+        return Error{Code::invalid,
+                     "the sites have several time zones, so a time needs its offset, as in 2026-12-17T00:00:00+01:00"};
     }
     if (!query_.zone.empty()) set_zone(query_.zone);
     return Ok{};
@@ -165,12 +168,14 @@ class RecomputeCommand {
     const Instant now = io::boottime_now();
     if (!group.members.empty()) last_seen = now;
     if (now - last_seen >= absent_instance_timeout)
-      return Error{Code::io, fmt::format("no edgelog-streams runs the query {}; start it, and repeat this command", name_)};
+      return Error{Code::io,
+                   fmt::format("no edgelog-streams runs the query {}; start it, and repeat this command", name_)};
     if (now < deadline) return Ok{};
-    return Error{Code::timeout,
-                 fmt::format("the query {} has not answered; see `edgelog status`, and raise --wait. Its edgelog-streams "
-                             "needs version 0.11, and a login that may use topic {}",
-                             name_, tables_topic_of(name_))};
+    return Error{
+        Code::timeout,
+        fmt::format("the query {} has not answered; see `edgelog status`, and raise --wait. Its edgelog-streams "
+                    "needs version 0.11, and a login that may use topic {}",
+                    name_, tables_topic_of(name_))};
   }
 
   // By task.
@@ -206,10 +211,12 @@ class RecomputeCommand {
     RecomputeAnswer all{.seal = answers->begin()->second.seal};
     for (auto& [task, answer] : *answers) {
       if (!answer.refusal.empty())
-        return Error{Code::io, printable(fmt::format("the query {} cannot compute this again: {}", task, answer.refusal))};
+        return Error{Code::io,
+                     printable(fmt::format("the query {} cannot compute this again: {}", task, answer.refusal))};
       if (answer.seal != all.seal)
         return Error{Code::io, fmt::format("the tasks of the query {} have different files or tables; give all its "
-                                           "instances the same, and repeat this command", name_)};
+                                           "instances the same, and repeat this command",
+                                           name_)};
       add_answer(all, std::move(answer));
     }
     return all;
@@ -230,9 +237,11 @@ class RecomputeCommand {
     }
     if (!preview.sums.empty()) said.tell(sums_text(preview));
     if (!request_.tables.empty())
-      said.warn(fmt::format("Today's rows of {} would replace those that these windows had, for good.", joined(request_.tables)));
+      said.warn(fmt::format("Today's rows of {} would replace those that these windows had, for good.",
+                            joined(request_.tables)));
     for (const RecomputeAnswer::Period period : preview.staying)
-      said.tell(fmt::format("The windows {} would keep their results, since not all their events can be read.", windows_text(period)));
+      said.tell(fmt::format("The windows {} would keep their results, since not all their events can be read.",
+                            windows_text(period)));
     return said;
   }
 
@@ -262,14 +271,16 @@ class RecomputeCommand {
     std::vector<std::string> topics{std::ranges::find(lakes.queries(), name_, &QueryLink::name)->to};
     std::ranges::move(topics_downstream(lakes.queries(), topics), std::back_inserter(topics));
     std::map<std::string, std::vector<Range>> ends;
-    for (const std::string& topic : topics) ends[topic] = TAKE(whole_log(call_.cluster(), topic));
+    for (const std::string& topic : topics) ends[topic] = TAKE(erasing::whole_log(call_.cluster(), topic));
     for (const Group& group : lakes.groups())
       for (; group.name.starts_with(lake::group_prefix); call_.cluster().pause(recompute_poll_period)) {
         const auto is_done = TAKE(has_followed(group.name, ends));
         if (is_done) break;
         if (io::boottime_now() >= deadline)
-          return Error{Code::timeout, fmt::format("the results are computed again, but {} has not stored them yet; it goes "
-                                                  "on by itself unless `edgelog status` shows a fault", group.name)};
+          return Error{Code::timeout,
+                       fmt::format("the results are computed again, but {} has not stored them yet; it goes "
+                                   "on by itself unless `edgelog status` shows a fault",
+                                   group.name)};
         show_progress(fmt::format("Waiting for {} to store the new results", group.name));
       }
     return Ok{};
@@ -285,14 +296,16 @@ class RecomputeCommand {
   }
 
   Status report(const RecomputeAnswer& preview) const {
-    TRY(call_.done(fmt::format("The query {} has changed {}, added {} and retracted {}. Its readers have followed.", name_,
-                               plural(preview.changed, "result"), count_text(preview.added), count_text(preview.retracted)),
-                   {{"changed", preview.changed}, {"added", preview.added}, {"retracted", preview.retracted}}));
+    TRY(call_.done(
+        fmt::format("The query {} has changed {}, added {} and retracted {}. Its readers have followed.", name_,
+                    plural(preview.changed, "result"), count_text(preview.added), count_text(preview.retracted)),
+        {{"changed", preview.changed}, {"added", preview.added}, {"retracted", preview.retracted}}));
     if (preview.staying.empty()) return Ok{};
     std::vector<std::string> periods;
     std::ranges::transform(preview.staying, std::back_inserter(periods), windows_text);
     return Error{Code::io, fmt::format("the windows {} keep their results, since not all their events can be read; the "
-                                       "query's dead letters say why", fmt::join(periods, ", "))};
+                                       "query's dead letters say why",
+                                       fmt::join(periods, ", "))};
   }
 
   Call& call_;

@@ -115,7 +115,9 @@ class QueryWait {
       all.push_back({link, std::move(progress), std::move(inputs)});
     }
     TopicNames reached(withdrawal_.topics.begin(), withdrawal_.topics.end());
-    const auto is_reached = [&](const AwaitedQuery& query) { return query.reads_any(reached) || query.link.name == recomputed_; };
+    const auto is_reached = [&](const AwaitedQuery& query) {
+      return query.reads_any(reached) || query.link.name == recomputed_;
+    };
     for (auto next = std::ranges::find_if(all, is_reached); next != all.end();
          next = std::ranges::find_if(all, is_reached)) {
       reached.insert(next->link.to);
@@ -322,8 +324,8 @@ Result<std::vector<QueryOutcome>> await_queries(Cluster& cluster, cli::Lakes& la
   return QueryWait(cluster, lakes, withdrawal, timeout).run();
 }
 
-Result<std::vector<QueryOutcome>> await_recomputation(Cluster& cluster, const cli::Lakes& lakes, const std::string& query,
-                                                      Duration timeout) {
+Result<std::vector<QueryOutcome>> await_recomputation(Cluster& cluster, const cli::Lakes& lakes,
+                                                      const std::string& query, Duration timeout) {
   const auto list = TAKE(whole_log(cluster, undone_topic));
   const Withdrawal nothing;
   QueryWait wait(cluster, lakes, nothing, timeout);

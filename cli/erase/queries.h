@@ -49,7 +49,7 @@ struct QueryOutcome {
 Result<std::vector<QueryOutcome>> await_queries(Cluster& cluster, cli::Lakes& lakes, const Withdrawal& withdrawal,
                                                 Duration timeout);
 // The same after `edgelog recompute`, for that query and those behind it. Their goal is the end of edgelog.undone.
-Result<std::vector<QueryOutcome>> await_recomputation(Cluster& cluster, const cli::Lakes& lakes, const std::string& query,
-                                                      Duration timeout);
+Result<std::vector<QueryOutcome>> await_recomputation(Cluster& cluster, const cli::Lakes& lakes,
+                                                      const std::string& query, Duration timeout);
 
 }  // namespace edgelog::ops::erasing

@@ -25,7 +25,8 @@ class SharedWindows {
   // False if a result has to go although it rests on events that stay.
   Result<bool> narrow(lake::Request& request) {
     const auto grids = TAKE(grids_before(request.topic));
-    const std::int64_t from = request.from.value_or(WallMillis{0}).value(), to = request.to.value_or(WallMillis{0}).value();
+    const std::int64_t from = request.from.value_or(WallMillis{0}).value(),
+                       to = request.to.value_or(WallMillis{0}).value();
     // Each spans the windows that one edge of the period cuts.
     EventPeriod at_start{from, from}, at_end{to, to};
     for (const streams::Windows& windows : grids) {
@@ -35,8 +36,9 @@ class SharedWindows {
     const bool shares_start = TAKE(request.from ? has_events({at_start.first, from}) : Result<bool>(false));
     const bool shares_end = TAKE(request.to ? has_events({to, at_end.second}) : Result<bool>(false));
     if (!shares_start && !shares_end) return true;
-    const bool is_possible = TAKE(can_compute(request.topic, {(shares_start ? at_start : at_end).first - request.results->back_ms,
-                                                              (shares_end ? at_end : at_start).second}));
+    const bool is_possible =
+        TAKE(can_compute(request.topic, {(shares_start ? at_start : at_end).first - request.results->back_ms,
+                                         (shares_end ? at_end : at_start).second}));
     if (!is_possible) return false;
     if (shares_start) request.from = WallMillis{at_start.second};
     if (shares_end) request.to = WallMillis{std::max<std::int64_t>(at_end.first, 0)};
@@ -132,10 +134,11 @@ Result<std::vector<std::string>> spare_shared_windows(Cluster& cluster, const cl
       continue;
     const bool is_exact = TAKE(windows.narrow(request));
     if (!is_exact)
-      sentences.push_back(fmt::format(
-          "The results in {} at the edges of the period also rest on events that stay. They cannot be computed again, so "
-          "those with this value would go whole.",
-          request.topic));
+      sentences.push_back(
+          fmt::format("The results in {} at the edges of the period also rest on events that stay. They cannot be "
+                      "computed again, so "
+                      "those with this value would go whole.",
+                      request.topic));
   }
   return sentences;
 }

@@ -38,8 +38,11 @@ std::optional<RecomputeRequest> parse_recompute_request(std::string_view value) 
   constexpr std::int64_t time_max_ms = std::int64_t{1} << 48;
   const auto told = json::Object::parse(value);
   if (!told || told->integer("v") != 1) return std::nullopt;
-  const auto time = [&](std::string_view name) { return std::clamp<std::int64_t>(told->integer(name), 0, time_max_ms); };
-  RecomputeRequest request{told->integer("id"), time("from_ms"), time("to_ms"), {}, time("expires_ms"), told->text("seal")};
+  const auto time = [&](std::string_view name) {
+    return std::clamp<std::int64_t>(told->integer(name), 0, time_max_ms);
+  };
+  RecomputeRequest request{told->integer("id"), time("from_ms"),   time("to_ms"), {},
+                           time("expires_ms"),  told->text("seal")};
   for (const json::Value& table : told->array("tables")) request.tables.emplace_back(table.text);
   return request;
 }
@@ -60,9 +63,11 @@ std::string encode(const RecomputeAnswer& answer) {
 std::optional<RecomputeAnswer> parse_recompute_answer(std::string_view value) {
   const auto told = json::Object::parse(value);
   if (!told || told->integer("v") != 1 || !told->has("id")) return std::nullopt;
-  RecomputeAnswer answer{told->integer("id"),      told->text("refusal"),  told->text("seal"), period_in(told->object("windows")),
-                         told->integer("changed"), told->integer("added"), told->integer("retracted")};
-  for (const json::Field& sum : told->object("sums")) answer.sums.emplace(sum.name, text::number_in<double>(sum.value.raw));
+  RecomputeAnswer answer{
+      told->integer("id"),      told->text("refusal"),  told->text("seal"),        period_in(told->object("windows")),
+      told->integer("changed"), told->integer("added"), told->integer("retracted")};
+  for (const json::Field& sum : told->object("sums"))
+    answer.sums.emplace(sum.name, text::number_in<double>(sum.value.raw));
   for (const json::Object& one : told->objects("examples"))
     answer.examples.push_back({one.integer("window_ms"), one.text("key"), one.text("before"), one.text("after")});
   std::ranges::transform(told->objects("staying"), std::back_inserter(answer.staying), period_in);

@@ -51,14 +51,14 @@ struct Checkpoint {
   Millis oldest = no_time;        // No record before that offset is older. no_time: unknown.
 
   // For what was taken back; see kafka/past_changes.h.
-  std::int64_t undone = -1;             // the next offset of edgelog.undone to take; -1: unknown
-  std::int64_t obeyed = 0;              // The results reflect all entries before this offset.
-  Millis stale_from = 0, stale_to = 0;  // Results with these times could not be computed again.
-  std::int64_t stale_at = 0;            // where the list ended when that last happened
-  std::string tables = {};              // the topic of each table, or nothing for a file, each followed by a comma
-  Millis erased_until = no_time;        // With `alarm`: the open windows before this one have lost erased records.
+  std::int64_t undone = -1;                 // the next offset of edgelog.undone to take; -1: unknown
+  std::int64_t obeyed = 0;                  // The results reflect all entries before this offset.
+  Millis stale_from = 0, stale_to = 0;      // Results with these times could not be computed again.
+  std::int64_t stale_at = 0;                // where the list ended when that last happened
+  std::string tables = {};                  // the topic of each table, or nothing for a file, each followed by a comma
+  Millis erased_until = no_time;            // With `alarm`: the open windows before this one have lost erased records.
   Millis unknown_from = 0, unknown_to = 0;  // These windows lack a correction, since their tables are not known.
-  std::int64_t replayed = 0;            // the id of the last request of `edgelog replay` that is finished
+  std::int64_t replayed = 0;                // the id of the last request of `edgelog replay` that is finished
 
   // For the queries that read this one's results; see core/chain.h.
   Millis done = no_time, due = no_time, ends = no_time;

@@ -8,10 +8,7 @@
 namespace edgelog::streams {
 
 Correction::Correction(Evaluator& evaluator, Ranges windows, Millis empty_from, const std::string& directory)
-    : evaluator_(evaluator),
-      query_(evaluator.query()),
-      pending_(std::move(windows)),
-      store_(query_, directory) {
+    : evaluator_(evaluator), query_(evaluator.query()), pending_(std::move(windows)), store_(query_, directory) {
   store_.run_empty_from(empty_from);
   // An empty store has nothing to read or to keep, so this cannot fail.
   static_cast<void>(store_.drop_before(pending_.first_from(no_time).value_or(no_time)));

@@ -208,7 +208,9 @@ Result<std::vector<Output>> Evaluator::results_of(WindowStore& store, Millis win
   if (show_tables_) TRY(show_tables_(window));
   std::vector<Output> results;
   const auto run = [&](const BadRows::Rows& rows) { return run_rows(rows, store, window, results); };
-  const BadRows::Rows all = [&](const BadRows::Take& take) { return store.read(window, known_until, take, replacements_); };
+  const BadRows::Rows all = [&](const BadRows::Take& take) {
+    return store.read(window, known_until, take, replacements_);
+  };
   BadRows bad({all, run,
                [&](std::size_t source, const Row& row, const std::string& reason) {
                  reject({.source = source, .partition = row.partition, .offset = row.offset, .key = row.key}, reason);

@@ -26,7 +26,9 @@ Status ResultChanges::take_row(std::string& rows, const Output& result) {
   return query_.out_of_memory("the results that would change", "recompute a shorter period at a time");
 }
 
-Status ResultChanges::take_correction(const Output& result) { return take_row(changes_[{result.time, result.key}].after, result); }
+Status ResultChanges::take_correction(const Output& result) {
+  return take_row(changes_[{result.time, result.key}].after, result);
+}
 
 Status ResultChanges::take_written(const Output& result) {
   const auto change = changes_.find({result.time, result.key});

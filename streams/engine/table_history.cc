@@ -105,7 +105,9 @@ Status TableHistory::show(Millis window, const Prefixes& backdated) {
 }
 
 Ranges TableHistory::unknown_windows() const {
-  const auto window_at = [&](Millis time) { return time == no_time || time == end_of_time ? time : windows_.first_containing(time); };
+  const auto window_at = [&](Millis time) {
+    return time == no_time || time == end_of_time ? time : windows_.first_containing(time);
+  };
   Ranges unknown;
   unknown.add(all_time);
   for (const auto& [key, stay] : columns_.all())

@@ -208,7 +208,8 @@ void Edits::stamp(std::vector<Checkpoint>& checkpoints) const {
     checkpoint.to = query_.to;
     checkpoint.back = query_.session ? query_.session.cut.size : 0;
     // A counter's earlier reading only changes a number, which is computed again.
-    for (const Source& source : query_.sources) checkpoint.back = std::max(checkpoint.back, source.before + source.last);
+    for (const Source& source : query_.sources)
+      checkpoint.back = std::max(checkpoint.back, source.before + source.last);
   }
 }
 

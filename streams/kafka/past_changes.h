@@ -64,7 +64,7 @@ class PastChanges {
   const bool uses_previous_, wants_imports_;
   std::vector<std::int64_t> counted_from_;    // for each input
   std::vector<const ErasedOffsets*> erased_;  // likewise
-  std::int64_t taken_ = 0, obeyed_ = 0;  // the next offsets of the list
+  std::int64_t taken_ = 0, obeyed_ = 0;       // the next offsets of the list
   Range stale_;
   std::int64_t stale_at_ = 0;
   bool needs_restart_ = false;

@@ -273,9 +273,10 @@ Status Publisher::send(const Outbox& outbox) {
 
 Result<bool> Publisher::open_tables_topic() {
   const std::string topic = ops::tables_topic_of(query_.name);
-  const Status made =
-      ensure_topic(topic, 1, {{"cleanup.policy", "compact"}, {rdkafka::compaction_lag_name, rdkafka::compaction_lag_ms}});
-  if (!made && (made.error().code == Code::denied || text::lower_case(made.error().what).contains("authoriz"))) return false;
+  const Status made = ensure_topic(
+      topic, 1, {{"cleanup.policy", "compact"}, {rdkafka::compaction_lag_name, rdkafka::compaction_lag_ms}});
+  if (!made && (made.error().code == Code::denied || text::lower_case(made.error().what).contains("authoriz")))
+    return false;
   TRY(made);
   writer_->look_up(topic);
   return true;

@@ -96,7 +96,8 @@ class Recomputer::Preview {
   Status begin_results() {
     reader_ = TAKE(open_reader(parts_.task.environment.kafka, query_));
     const auto places = TAKE(reader_->partitions(query_.to));
-    scan_ = TAKE(Scan::since(*reader_, places, changes_.all().empty() ? end_of_time : changes_.all().begin()->first.first));
+    scan_ =
+        TAKE(Scan::since(*reader_, places, changes_.all().empty() ? end_of_time : changes_.all().begin()->first.first));
     return Ok{};
   }
 
@@ -132,8 +133,9 @@ Status Recomputer::add_backdated(const std::string& table, Plan& plan) const {
   if (spec == query_.tables.end()) return Error{Code::invalid, fmt::format("--table: the query has no table {}", name)};
   const auto index = static_cast<std::size_t>(spec - query_.tables.begin());
   TableHistory& history = *parts_.versions.history(index);
-  const TableHistory::Prefixes prefixes =
-      equals == std::string::npos ? TableHistory::Prefixes{""} : history.table().prefixes_within(table.substr(equals + 1));
+  const TableHistory::Prefixes prefixes = equals == std::string::npos
+                                              ? TableHistory::Prefixes{""}
+                                              : history.table().prefixes_within(table.substr(equals + 1));
   bool has_rows = equals == std::string::npos;
   for (const std::string& prefix : prefixes) {
     plan.backdating[index].push_back(prefix);
@@ -143,8 +145,9 @@ Status Recomputer::add_backdated(const std::string& table, Plan& plan) const {
     }
   }
   if (has_rows) return Ok{};
-  return Error{Code::invalid, fmt::format("--table: no row of {} has ever had {} or a key below it in its first column, {}",
-                                          name, table.substr(equals + 1), history.table().used_columns().front())};
+  return Error{Code::invalid,
+               fmt::format("--table: no row of {} has ever had {} or a key below it in its first column, {}", name,
+                           table.substr(equals + 1), history.table().used_columns().front())};
 }
 
 // A result that its topic has lost cannot be retracted, and a sink's table would keep it beside the new one.
@@ -154,27 +157,31 @@ Status Recomputer::check_windows(const Plan& plan) const {
   if (closed.empty()) return Ok{};
   const auto expiry = TAKE(parts_.retention.expiry(parts_.engine));
   if (closed.from < expiry.results_from)
-    return Error{Code::invalid,
-                 fmt::format("topic {} has deleted its results before {}, so they could not be retracted; begin there, or "
-                             "run the query under a new name with a new topic in `to`",
-                             query_.to, time_text(query_.windows.first_from(expiry.results_from)))};
+    return Error{
+        Code::invalid,
+        fmt::format("topic {} has deleted its results before {}, so they could not be retracted; begin there, or "
+                    "run the query under a new name with a new topic in `to`",
+                    query_.to, time_text(query_.windows.first_from(expiry.results_from)))};
   const Ranges unknown = parts_.versions.unknown_windows(plan.backdating).take(closed);
   if (unknown.empty()) return Ok{};
-  return Error{Code::invalid,
-               fmt::format("the rows that its lookup tables had before {} are not known; begin there, or give the whole "
-                           "period today's rows with{}",
-                           time_text(unknown.all().back().to), parts_.versions.flags_for(closed))};
+  return Error{
+      Code::invalid,
+      fmt::format("the rows that its lookup tables had before {} are not known; begin there, or give the whole "
+                  "period today's rows with{}",
+                  time_text(unknown.all().back().to), parts_.versions.flags_for(closed))};
 }
 
 Result<Recomputer::Plan> Recomputer::plan_for(const ops::RecomputeRequest& request) const {
   if (!query_.windows || parts_.select.uses_previous())
-    return Error{Code::invalid,
-                 "a query without windows, or with previous(), cannot replace its results; run it under a new name with "
-                 "a new topic in `to`"};
+    return Error{
+        Code::invalid,
+        "a query without windows, or with previous(), cannot replace its results; run it under a new name with "
+        "a new topic in `to`"};
   const Windows& windows = query_.windows;
-  Plan plan{{windows.first_containing(request.from_ms), request.to_ms == 0 ? end_of_time : windows.first_from(request.to_ms)},
-            TableVersions::Backdating(query_.tables.size()),
-            fmt::format("{:016x}", fnv1a(query_.text))};
+  Plan plan{
+      {windows.first_containing(request.from_ms), request.to_ms == 0 ? end_of_time : windows.first_from(request.to_ms)},
+      TableVersions::Backdating(query_.tables.size()),
+      fmt::format("{:016x}", fnv1a(query_.text))};
   for (const std::string& table : request.tables) TRY(add_backdated(table, plan));
   if (!request.seal.empty() && request.seal != plan.seal)
     return Error{Code::invalid, "its file or a table has changed since the preview; repeat this command"};
@@ -190,7 +197,8 @@ Status Recomputer::answer(const ops::RecomputeAnswer& answer) {
 Result<bool> Recomputer::follow() {
   const auto& listed = parts_.changes.list().recomputation();
   if (!listed) preview_.reset();
-  if (!listed || listed->entry >= parts_.changes.list().position() || std::exchange(entry_, listed->entry) == listed->entry)
+  if (!listed || listed->entry >= parts_.changes.list().position() ||
+      std::exchange(entry_, listed->entry) == listed->entry)
     return false;
   preview_.reset();
   const ops::RecomputeRequest& request = listed->request;
@@ -222,7 +230,8 @@ Status Recomputer::step() {
   const auto goes_on = preview_->step();
   if (goes_on && *goes_on) return Ok{};
   const std::unique_ptr<Preview> preview = std::move(preview_);
-  return answer(goes_on ? preview->answer() : ops::RecomputeAnswer{.id = preview->id(), .refusal = goes_on.error().what});
+  return answer(goes_on ? preview->answer()
+                        : ops::RecomputeAnswer{.id = preview->id(), .refusal = goes_on.error().what});
 }
 
 }  // namespace edgelog::streams

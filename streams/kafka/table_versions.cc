@@ -39,11 +39,14 @@ TableVersions::TableVersions(const Assignment& task, Select& select) : task_(tas
 Status TableVersions::restore(const std::string& value, bool is_void) {
   const auto stored = json::Object::parse(value);
   if (!stored || stored->integer("v") != 1 || (stored->nested("row").empty() && stored->nested("columns").empty()))
-    return Error{Code::corrupt, fmt::format("topic {} has a record that is no table's version 1; upgrade edgelog-streams",
-                                            ops::tables_topic_of(query_.name))};
+    return Error{Code::corrupt,
+                 fmt::format("topic {} has a record that is no table's version 1; upgrade edgelog-streams",
+                             ops::tables_topic_of(query_.name))};
   const auto table = std::ranges::find(query_.tables, stored->text("table"), &TableSpec::name);
   if (table == query_.tables.end()) return Ok{};
-  const auto number = [&](std::string_view name, std::int64_t usual) { return stored->has(name) ? stored->integer(name) : usual; };
+  const auto number = [&](std::string_view name, std::int64_t usual) {
+    return stored->has(name) ? stored->integer(name) : usual;
+  };
   TableHistory& history = histories_[static_cast<std::size_t>(table - query_.tables.begin())];
   const bool is_row = stored->has("row");
   RowVersions& versions = is_row ? history.rows() : history.columns();
@@ -53,7 +56,8 @@ Status TableVersions::restore(const std::string& value, bool is_void) {
   return Ok{};
 }
 
-Status TableVersions::read_stored(KafkaReader& reader, const UndoneList& undone, bool is_new, const std::atomic<bool>& stop) {
+Status TableVersions::read_stored(KafkaReader& reader, const UndoneList& undone, bool is_new,
+                                  const std::atomic<bool>& stop) {
   struct Stored {
     std::string value;
     bool is_erased = false;
@@ -122,8 +126,9 @@ Result<std::size_t> TableVersions::send_unsaved(Publisher& publisher, std::size_
     if (const auto found = versions.all().find(key); found != versions.all().end())
       value = version_value(spec.name, key, found->second);
     if (value && value->size() > result_bytes_max)
-      return Error{Code::full, fmt::format("{}: the columns that the SELECT reads have more than {} bytes in one row; read fewer",
-                                           spec.place, result_bytes_max)};
+      return Error{Code::full,
+                   fmt::format("{}: the columns that the SELECT reads have more than {} bytes in one row; read fewer",
+                               spec.place, result_bytes_max)};
     const std::string from = key.second == no_time ? "" : std::to_string(key.second);
     TRY(publisher.send_to_tables_topic(
         fmt::format("{}:{}:{:016x}:{}", task_.name(), spec.name, uplink::sha256_prefix(key.first), from), value));

@@ -1,6 +1,6 @@
 #pragma once
-// The histories of a task's lookup tables, and their copy in the topic edgelog.tables.QUERY. A version is committed with
-// the results that rest on it (S19). Queries without windows, or with previous(), have none. One thread.
+// The histories of a task's lookup tables, and their copy in the topic edgelog.tables.QUERY. A version is committed
+// with the results that rest on it (S19). Queries without windows, or with previous(), have none. One thread.
 #include <deque>
 
 #include "streams/engine/table_history.h"
@@ -23,7 +23,8 @@ class TableVersions {
     bool is_new = false;  // Stored versions are then those of an earlier query with this name.
   };
   // Once the tables are loaded, and earlier owners are fenced.
-  Status open(Publisher& publisher, KafkaReader& reader, const UndoneList& undone, Start start, const std::atomic<bool>& stop);
+  Status open(Publisher& publisher, KafkaReader& reader, const UndoneList& undone, Start start,
+              const std::atomic<bool>& stop);
   // See TableHistory for these four.
   Status follow(Millis open);
   Status show(Millis window, const Backdating& backdating = {});

@@ -66,7 +66,9 @@ class UndoneList {
 
   // It lasts as long as the list, and follows it.
   const ErasedOffsets& erased_in(const Place& place) { return erased_[place]; }
-  bool hides(const KafkaReader& reader, const Record& record) const { return entry_that_hides(reader, record) != no_entry; }
+  bool hides(const KafkaReader& reader, const Record& record) const {
+    return entry_that_hides(reader, record) != no_entry;
+  }
   std::int64_t entry_that_hides(const KafkaReader& reader, const Record& record) const;
   // The entry that has undone the import.
   std::int64_t entry_of_import(std::string_view id);

@@ -55,8 +55,9 @@ struct Source {
   Millis before = 0, after = 0, last = 0;
   std::optional<std::size_t> by = {};      // the declared field that takes the key's place for `last` and sessions
   std::vector<std::size_t> counters = {};  // the declared fields that consumption() reads
-  std::map<std::size_t, std::size_t> amounts = {};  // by counter, the declared field that counts while it has no reading
-  Millis silence = 0;                      // how far back their earlier readings are sought, if the log still has them
+  std::map<std::size_t, std::size_t> amounts =
+      {};              // by counter, the declared field that counts while it has no reading
+  Millis silence = 0;  // how far back their earlier readings are sought, if the log still has them
 
   bool reads_before_start() const { return around || silence > 0; }
 };
@@ -111,9 +112,9 @@ struct Query {
   std::optional<TimeSource> former_time;  // Where the query has run with this one, it keeps it.
   // What the file leaves open, a query that has run keeps as it was; see runtime/defaults.h.
   bool has_default_time = false, has_default_strict = false;
-  bool names_times = false;  // the SELECT may read event_time or arrival_time
+  bool names_times = false;       // the SELECT may read event_time or arrival_time
   bool reads_local_time = false;  // its answer may depend on `zone`
-  bool nulls_last = false;   // in ORDER BY, unless a term says otherwise
+  bool nulls_last = false;        // in ORDER BY, unless a term says otherwise
   bool empty = false, split = false;
   bool start_latest = false;
   Millis start = no_time;

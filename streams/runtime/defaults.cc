@@ -95,10 +95,11 @@ Result<std::string> zone_of_sites(const Assignment& task) {
   const auto zones = TAKE(login ? ops::read_site_zones(*login) : ops::SiteZones{});
   if (!zones.differ()) return zones.common();
   const Query& query = task.query;
-  return Error{Code::invalid,
-               fmt::format("{}: its {} need a time zone, and the sites have several ({}); add one, such as zone = \"{}\"",
-                           query.path, query.has_days() ? "windows (" + query.grid + ")" : "dates and times of day",
-                           fmt::join(zones.names, ", "), *zones.names.begin())};
+  return Error{
+      Code::invalid,
+      fmt::format("{}: its {} need a time zone, and the sites have several ({}); add one, such as zone = \"{}\"",
+                  query.path, query.has_days() ? "windows (" + query.grid + ")" : "dates and times of day",
+                  fmt::join(zones.names, ", "), *zones.names.begin())};
 }
 
 Result<std::string> zone_of_days(const Assignment& task, const MaybeEarlierRun& earlier, GroupReader& groups) {

@@ -101,7 +101,8 @@ Status Task::start_engine(const std::vector<Checkpoint>& checkpoints, LakeStart&
       publisher_->replay(), publisher_->lineage(), [this] { return send(); },
       [this](Millis window) { return recall_relayed(window); });
   corrector_.emplace(task_, *engine_, *evaluator_, retention_, lake_, *changes_).use_versions(*versions_);
-  recomputer_.emplace(Recomputer::Parts{task_, *select_, *engine_, *versions_, *changes_, retention_, lake_, *publisher_});
+  recomputer_.emplace(
+      Recomputer::Parts{task_, *select_, *engine_, *versions_, *changes_, retention_, lake_, *publisher_});
   return Ok{};
 }
 
@@ -201,7 +202,8 @@ Status Task::follow_tables() {
 Status Task::drop_old_versions() {
   if (!versions_->uncorrected().empty()) {
     const auto expiry = TAKE(retention_.expiry(*engine_));
-    if (expiry.results_from != no_time) versions_->forget_uncorrected_before(query_.windows.first_from(expiry.results_from));
+    if (expiry.results_from != no_time)
+      versions_->forget_uncorrected_before(query_.windows.first_from(expiry.results_from));
   }
   if (!versions_->has_changed_before(engine_->open() - outage_max)) return Ok{};
   const auto correctable_from = TAKE(retention_.correctable_from(*engine_, lake_));
@@ -210,7 +212,8 @@ Status Task::drop_old_versions() {
 }
 
 Status Task::preview_recomputation() {
-  for (const Instant end = io::boottime_now() + correction_turn; recomputer_->is_previewing() && io::boottime_now() < end;)
+  for (const Instant end = io::boottime_now() + correction_turn;
+       recomputer_->is_previewing() && io::boottime_now() < end;)
     TRY(recomputer_->step());
   return Ok{};
 }

@@ -28,7 +28,7 @@ struct Compiled {
   std::vector<sqlite::Statement> joined_expressions;  // see SourceTable
   std::vector<ResultField> results;
   ColumnNames reads, compared_as_numbers;
-  std::string doubt;  // a mistake with which a query file keeps running
+  std::string doubt;           // a mistake with which a query file keeps running
   std::string whole_division;  // see Select::check_as_new()
   Locality locality = Locality::fleet;
   bool uses_previous = false;

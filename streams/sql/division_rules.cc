@@ -59,9 +59,11 @@ const Expression* selected_for(const Draft& draft, const Expression& column) {
   if (column.item == nullptr) return nullptr;
   const SelectTree* select = column.item->select.get();
   for (const SelectTree::With& with : draft.tree->with)
-    if (select == nullptr && with.name == column.item->name && with.select->cores.back().last < column.first) select = with.select.get();
+    if (select == nullptr && with.name == column.item->name && with.select->cores.back().last < column.first)
+      select = with.select.get();
   const std::vector<Column>& columns = column.item->columns;
-  if (select == nullptr || select->cores.size() != 1 || select->cores[0].results.size() != columns.size()) return nullptr;
+  if (select == nullptr || select->cores.size() != 1 || select->cores[0].results.size() != columns.size())
+    return nullptr;
   for (std::size_t i = 0; i < columns.size(); ++i)
     if (&columns[i] == column.column) return &select->cores[0].results[i].expression;
   return nullptr;
@@ -78,7 +80,8 @@ bool is_whole(const Draft& draft, const Expression& written) {
   if (value.column != nullptr && value.column->origin != Column::Origin::computed)
     return value.kind == Kind::number || value.kind == Kind::boolean;
   if (const Expression* const selected = selected_for(draft, value)) return is_so(*selected);
-  if (is_operation(value, {"+", "-", "*"}) || calls(value, {"sum", "abs"})) return std::ranges::all_of(value.operands, is_so);
+  if (is_operation(value, {"+", "-", "*"}) || calls(value, {"sum", "abs"}))
+    return std::ranges::all_of(value.operands, is_so);
   const std::vector<const Expression*> choices = alternatives(value);
   return !choices.empty() && std::ranges::all_of(choices, [&](const Expression* each) { return is_so(*each); });
 }

@@ -42,10 +42,12 @@ std::string column_value(const sqlite::Statement& row, int column) {
 
 int bind_tagged_value(sqlite3_stmt* statement, int index, std::string_view object) {
   const std::size_t from = object.find(':') + 2;
-  const std::string bytes = text::from_hex(object.substr(std::min(from, object.size()), object.size() - from - 2)).value_or("");
+  const std::string bytes =
+      text::from_hex(object.substr(std::min(from, object.size()), object.size() - from - 2)).value_or("");
   const int size = static_cast<int>(bytes.size());
   if (object.starts_with(R"({"real")")) return sqlite3_bind_double(statement, index, text::number_in<double>(bytes));
-  if (object.starts_with(R"({"text")")) return sqlite3_bind_text(statement, index, bytes.data(), size, SQLITE_TRANSIENT);
+  if (object.starts_with(R"({"text")"))
+    return sqlite3_bind_text(statement, index, bytes.data(), size, SQLITE_TRANSIENT);
   return sqlite3_bind_blob(statement, index, bytes.data(), size, SQLITE_TRANSIENT);
 }
 
@@ -113,7 +115,8 @@ Status Table::prepare_row_statements() {
   remove_row_ = TAKE(database_.prepare(fmt::format("DELETE FROM {} WHERE {}", table, same)));
   add_row_ = TAKE(database_.prepare(
       fmt::format("REPLACE INTO {} ({}) VALUES ({})", table, columns, fmt::join(std::string(used_.size(), '?'), ","))));
-  find_row_ = TAKE(database_.prepare(fmt::format("SELECT {} FROM {} WHERE {} = CAST(? AS TEXT)", columns, table, first)));
+  find_row_ =
+      TAKE(database_.prepare(fmt::format("SELECT {} FROM {} WHERE {} = CAST(? AS TEXT)", columns, table, first)));
   return Ok{};
 }
 
@@ -137,7 +140,8 @@ Status Table::change(std::string_view row, std::int64_t count) {
   for (std::int64_t left = std::abs(count); left > 0; --left) {
     for (int i = 0; i < sqlite3_bind_parameter_count(statement.handle()); ++i) {
       const auto member = std::ranges::find(members, used_[static_cast<std::size_t>(i)], &json::Field::name);
-      if (bind_json_value(statement.handle(), i + 1, member == members.end() ? json::Value{} : member->value) != SQLITE_OK)
+      if (bind_json_value(statement.handle(), i + 1, member == members.end() ? json::Value{} : member->value) !=
+          SQLITE_OK)
         return query_.out_of_memory("table " + spec_.name, "use a smaller table");
     }
     TRY(located(statement.run()));
@@ -153,7 +157,8 @@ std::vector<std::string> Table::prefixes_within(std::string_view key) const {
   std::vector<std::string> prefixes{prefix_of(key), prefix_of(key)};
   prefixes.back().back() = '/';
   if (text::is_json_number(key))
-    for (const char next : {',', '}'}) prefixes.push_back(fmt::format("{{{}:{}{}", json::quoted(used_.front()), key, next));
+    for (const char next : {',', '}'})
+      prefixes.push_back(fmt::format("{{{}:{}{}", json::quoted(used_.front()), key, next));
   return prefixes;
 }
 

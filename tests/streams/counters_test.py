@@ -74,7 +74,14 @@ class Counters(sql_test.Queries):
             self.assertGreater(sum(row['steps_in_doubt'] for row in own), doubts, name)
 
     def test_the_shipped_chart_counts_amounts_until_a_meter_has_readings(self):
-        events = [{'used_wh': 1000}, {'used_wh': 2000}, {'energy_wh': 500}, {'used_wh': 4000}, {'energy_wh': 4500}, {'power_w': 1}]
+        events = [
+            {'used_wh': 1000},
+            {'used_wh': 2000},
+            {'energy_wh': 500},
+            {'used_wh': 4000},
+            {'energy_wh': 4500},
+            {'power_w': 1},
+        ]
         lines = [json.dumps(record(at=hour * HOUR + 1000, **fields)) for hour, fields in enumerate(events)]
         done = self.call('edgelog-streams', 'try', CHART, stdin='\n'.join(lines))
         self.assertEqual([json.loads(line)['used_kwh'] for line in done.stdout.splitlines()], [1, 2, None, 4])

@@ -237,6 +237,17 @@ class Erasures(live.TestCase):
         left = {value['window_start_ms']: value.get('n') for _, value in self.shown('use')}
         self.assertEqual(left, {DAYS[0] + DAY: 18, DAYS[0] + 2 * DAY: 24})
 
+    def test_a_window_that_two_holders_share_is_computed_from_the_events_that_stay(self):
+        self.stage.query('days', *COUNTS, 'window = "1d"')
+        for hour in (1, 2, 13, 25, 30, 49):
+            self.enter('ams/1', DAYS[0] + hour * HOUR, 7)
+        self.stage.start()
+        eventually(Marked(self.stage, 'days').sums, {('ams/1', DAYS[0] + day * DAY): n for day, n in enumerate((3, 2, 1))})
+        first, last = (datetime.fromtimestamp((DAYS[0] + hour * HOUR) / 1000, UTC).isoformat() for hour in (12, 28))
+        self.edgelog('erase', 't', '--where', 'key=ams/1', '--from', first, '--to', last, '--yes')
+        left = {value['window_start_ms']: value.get('n') for _, value in self.shown('days')}
+        self.assertEqual(left, {DAYS[0] + day * DAY: n for day, n in enumerate((2, 1, 1))})
+
     def test_a_window_that_has_lost_records_keeps_its_result_and_is_reported(self):
         self.stage.query('days', *COUNTS, 'window = "1d"')
         for at, card in ((DAYS[0], 1), (DAYS[0] + 1, 2), (DAYS[0] + 2, 7), (DAYS[1], 1), (DAYS[1] + 1, 7)):

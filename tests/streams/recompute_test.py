@@ -77,7 +77,9 @@ class Versions(live.TestCase):
         eventually(self.found.sums, self.wanted | bills(('Alder', 0, 2)))
 
         self.assertIn('no row of rooms has ever had am ', self.recompute('--from', '4d', '--table', 'rooms=am', '--yes', code=1))
-        self.assertIn('changed 0 results, added 1 and retracted 1', self.recompute('--from', '4d', '--table', 'rooms=ams', '--yes'))
+        self.assertIn(
+            'changed 0 results, added 1 and retracted 1', self.recompute('--from', '4d', '--table', 'rooms=ams', '--yes')
+        )
         leased = bills(('Alder', 0, 2), ('Birch', 0, 1), ('Cedar', 1, 1), ('Birch', 1, 1))
         self.assertEqual(self.found.sums(), leased)
         self.use('ams/1', DAYS[1] + HOUR)
@@ -145,13 +147,17 @@ class Versions(live.TestCase):
         eventually(self.found.sums, self.wanted | bills(('Birch', 1, 2)))
         self.edgelog('erase', 'rooms', '--where', 'tenant=Alder', '--yes')
         self.assertEqual(self.stored_tenants(), ['Birch', 'Cedar', 'Hazel'])
+        self.edgelog('erase', 'edgelog.tables.bills', '--where', 'row.tenant=Birch', '--yes')
+        self.assertEqual(self.stored_tenants(), ['Cedar', 'Hazel'])
 
     def test_an_sqlite_table_gets_back_its_twin_rows_and_its_exact_values(self):
         database = self.enterContext(contextlib.closing(sqlite3.connect(self.stage.dir / 'b.db', isolation_level=None)))
         database.executescript(
             "CREATE TABLE r (v COLLATE NOCASE); INSERT INTO r VALUES ('a'), ('a'), ('A'), (2), (2.5), (3.0), (x'00ff'), (NULL)"
         )
-        values = "SELECT (SELECT group_concat(q, ' ') FROM (SELECT quote(v) AS q FROM r ORDER BY 1)) || ' ' || count(*) AS n FROM t"
+        values = (
+            "SELECT (SELECT group_concat(q, ' ') FROM (SELECT quote(v) AS q FROM r ORDER BY 1)) || ' ' || count(*) AS n FROM t"
+        )
         self.declare(values, 'tables.r = "b.db"')
         self.use('ams/1', DAYS[0])
         self.instance, found, first = self.stage.start(), Marked(self.stage, 'bills'), "'A' 'a' 'a' 2 2.5 3.0 NULL X'00FF'"

@@ -21,10 +21,11 @@ void expect_as_new(bool is_accepted, std::initializer_list<const char*> statemen
 }
 
 TEST(Division, OfWholeAmountsIsRefusedInANewQuery) {
-  expect_as_new(false, {"SELECT sum(x > 21) / count(*) AS v FROM t", "SELECT n / 1000 AS v FROM t",
-                        "SELECT 100 * count(x) / count(*) AS v FROM t", "SELECT sum(n) / (SELECT count(*) FROM t) AS v FROM t",
-                        "SELECT sum(CASE WHEN x > 1 THEN 1 ELSE 0 END) / count(*) AS v FROM t",
-                        "WITH c AS (SELECT count(x) AS a, count(*) AS b FROM t) SELECT a / b AS v FROM c"});
+  expect_as_new(false,
+                {"SELECT sum(x > 21) / count(*) AS v FROM t", "SELECT n / 1000 AS v FROM t",
+                 "SELECT 100 * count(x) / count(*) AS v FROM t", "SELECT sum(n) / (SELECT count(*) FROM t) AS v FROM t",
+                 "SELECT sum(CASE WHEN x > 1 THEN 1 ELSE 0 END) / count(*) AS v FROM t",
+                 "WITH c AS (SELECT count(x) AS a, count(*) AS b FROM t) SELECT a / b AS v FROM c"});
 }
 
 TEST(Division, ThatKeepsItsFractionOrMeansToDropItIsAccepted) {

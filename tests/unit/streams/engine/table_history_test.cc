@@ -17,7 +17,9 @@ TEST(RowVersions, AgreeWithAModelOfEachMoment) {
   Prng random(1);
   RowVersions versions;
   std::map<Millis, RowVersions::Counts> model;
-  const auto below = [&](Millis limit) { return static_cast<Millis>(random.next() % static_cast<std::uint64_t>(limit)); };
+  const auto below = [&](Millis limit) {
+    return static_cast<Millis>(random.next() % static_cast<std::uint64_t>(limit));
+  };
   for (int step = 0; step < 3'000; ++step) {
     const std::string row(1, static_cast<char>('a' + below(3)));
     const Range period{below(moments), below(4) == 0 ? end_of_time : below(moments)};
@@ -35,11 +37,12 @@ TEST(RowVersions, AgreeWithAModelOfEachMoment) {
 
 class TableHistories : public testing::Test {
  protected:
-  void SetUp() override { open("SELECT r.key, tenant FROM r"); }
+  void SetUp() override { open("SELECT r.key, tenant FROM r ORDER BY 1"); }
 
   void open(const std::string& sql) {
     const std::string keys =
-        "to = 'out'\nwindow = '1h'\nfrom.t = {}\ntables.r = { topic = 'r', fields = { tenant = 'text', area = 'number?' } }\n";
+        "to = 'out'\nwindow = '1h'\nfrom.t = {}\ntables.r = { topic = 'r', fields = { tenant = 'text', area = "
+        "'number?' } }\n";
     history_.reset();
     select_.reset();
     query_ = *read_query(*config::Document::from_text(keys + "sql = " + config::write_text(sql), "q.toml"), "q.toml");
