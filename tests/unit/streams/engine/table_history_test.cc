@@ -31,7 +31,7 @@ TEST(RowVersions, AgreeWithAModelOfEachMoment) {
     RowVersions::Counts moved = model[from];
     for (const auto& [changed, difference] : versions.changes(from, to)) moved[std::string(changed)] += difference;
     for (const char* const each : {"a", "b", "c"}) ASSERT_EQ(moved[each], model[to][each]) << "step " << step;
-    ASSERT_LE(versions.all().size(), 3 * moments);
+    ASSERT_LE(std::ssize(versions.all()), 3 * moments);
   }
 }
 
