@@ -7,6 +7,7 @@
 #include "lake/reader/lost_places.h"
 #include "lake/requests/versions.h"
 #include "ops/erase/devices.h"
+#include "ops/kafka/recomputations.h"
 #include "ops/kafka/table_writer.h"
 #include "ops/model/format.h"
 #include "ops/model/object.h"
@@ -145,6 +146,7 @@ Status Sweeper::step() {
   const std::vector<lake::Request> all = requests_to_sweep(requests_);
   Status outcome = periods_.release(cluster_, requests_);
   for (const Topic& topic : std::vector(cluster_.topics())) {
+    if (topic.name.starts_with(tables_topic_prefix)) continue;  // No site writes there, and a watcher may not read it.
     const auto requests = may_have_erased_events(topic.name) ? requests_for(topic.name, all) : decltype(all)();
     if (const Status swept = requests.empty() ? Status(Ok{}) : sweep(topic, requests); !swept) outcome = swept;
   }

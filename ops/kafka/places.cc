@@ -7,6 +7,7 @@
 #include "common/base/hash.h"
 #include "common/json/builder.h"
 #include "ops/kafka/follower.h"
+#include "ops/kafka/recomputations.h"
 #include "ops/kafka/table_writer.h"
 #include "ops/kafka/undone.h"
 #include "ops/kafka/undone_entries.h"
@@ -28,6 +29,7 @@ std::string identity_of_login(const ClusterOptions& login) {
 }  // namespace
 
 bool may_have_erased_events(std::string_view topic) {
+  if (topic.starts_with(tables_topic_prefix)) return true;
   return is_dead_letter_topic(topic) || !(topic.starts_with("edgelog.") || topic.starts_with("__"));
 }
 
