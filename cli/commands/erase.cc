@@ -6,6 +6,7 @@
 
 #include "cli/commands/commands.h"
 #include "cli/commands/erase_command.h"
+#include "cli/erase/queries_windows.h"
 #include "cli/erase/rights.h"
 #include "cli/erase/sinks.h"
 #include "cli/import/replacement.h"
@@ -111,8 +112,8 @@ Status EraseCommand::follow_into_results(const Lakes& lakes) {
 }
 
 Result<std::vector<std::string>> EraseCommand::preview_everywhere(Lakes& lakes, const std::vector<std::string>& named) {
+  auto lines = TAKE(erasing::spare_shared_windows(call_.cluster(), lakes, named, requests_));
   auto found = TAKE(erasing::preview_logs(call_.cluster(), {requests_}));
-  std::vector<std::string> lines;
   for (const auto& [topic, in_log] : found) {
     previewed_events_ += std::ssize(in_log.shown);
     previewed_.hashes.insert(in_log.hashes.begin(), in_log.hashes.end());

@@ -146,21 +146,19 @@ class Years(harness.TestCase):
 
         set_price(2)
         import_row(20)
-        queries.await_results('bills', 'n', wanted | {('north/a', day(20)): 202})
+        queries.await_results('bills', 'n', wanted | {('north/a', day(20)): 101})
         world.run(*imported, '--undo')
-        wanted['north/a', day(20)] = 2  # The log has the import, so north/b keeps its price.
         queries.await_results('bills', 'n', wanted)
 
         import_row(30)
-        queries.await_results('bills', 'n', wanted | {('north/a', day(30)): 202})
+        queries.await_results('bills', 'n', wanted | {('north/a', day(30)): 101})
         self.expire()
         world.run(*imported, '--undo')
-        wanted |= {('north/a', day(30)): 2, ('north/b', day(30)): 2}
         queries.await_results('bills', 'n', wanted)
 
         set_price(3)
         world.run('erase', 'climate', '--where', 'card=7', '--yes')
-        queries.await_results('bills', 'n', wanted | {('north/a', day(40)): 3, ('north/b', day(40)): 3})
+        queries.await_results('bills', 'n', wanted | {('north/a', day(40)): 1})
 
     def test_imported_readings_at_midnight_close_their_months_as_in_an_ad_hoc_query(self):
         world, queries, file = self.world, self.queries, self.world.folder / 'meter.json'
