@@ -12,6 +12,7 @@ namespace edgelog::streams {
 namespace {
 
 constexpr Range all_time{no_time, end_of_time};
+constexpr Millis timestamp_max = Millis{1} << 45;  // in the year 3084; a producer may send any
 
 std::string list_of_columns(const std::vector<std::string>& columns) {
   std::vector<std::string> names;
@@ -29,8 +30,17 @@ bool has_columns(const std::string& list, const std::vector<std::string>& wanted
 }  // namespace
 
 Status TableHistory::expect_change(std::string_view key, Millis timestamp) {
-  touched_[table_.prefix_of(key)] = {std::string(key), timestamp};
-  return show_present();
+  TRY(show_present());
+  const auto window_of = [this](Millis time) {
+    return windows_.first_containing(std::clamp<Millis>(time, 0, timestamp_max));
+  };
+  const auto [touch, is_first] = touched_.try_emplace(table_.prefix_of(key));
+  if (!is_first && window_of(touch->second.timestamp) < window_of(timestamp)) {
+    auto rows = TAKE(table_.rows(key));
+    passed_.push_back({touch->second, std::move(rows)});
+  }
+  touch->second = {std::string(key), timestamp};
+  return Ok{};
 }
 
 Status TableHistory::note_erased(std::string_view key, std::int64_t entry) {
@@ -45,12 +55,23 @@ void TableHistory::forget_erased(std::int64_t first_entry) {
 }
 
 // A table's first version also covers all earlier time.
+Millis TableHistory::first_time_of(Millis change, Millis open) const {
+  return columns_.all().empty() ? no_time : time_of(std::max(windows_.first_containing(change), open));
+}
+
 Millis TableHistory::time_of_change(const std::string& row, Millis open, Millis now) const {
-  if (columns_.all().empty()) return no_time;
   Millis time = now;
   if (const auto next = touched_.upper_bound(row); next != touched_.begin() && row.starts_with(std::prev(next)->first))
     time = std::clamp<Millis>(std::prev(next)->second.timestamp, 0, now);
-  return time_of(std::max(windows_.first_containing(time), open));
+  return first_time_of(time, open);
+}
+
+void TableHistory::follow_passed(Millis open, Millis now) {
+  for (auto& [touch, rows] : std::exchange(passed_, {})) {
+    const Range period{first_time_of(std::clamp<Millis>(touch.timestamp, 0, now), open), end_of_time};
+    for (const auto& [row, count] : rows_.differences(std::move(rows), table_.prefix_of(touch.key)))
+      rows_.set(row, period, count);
+  }
 }
 
 Status TableHistory::follow_rows(std::optional<std::string_view> key, Millis open, Millis now) {
@@ -74,6 +95,7 @@ Status TableHistory::follow_table(Millis open, Millis now) {
 }
 
 Status TableHistory::follow(Millis open, Millis now) {
+  follow_passed(open, now);
   if (loads_ != table_.loads())
     TRY(follow_table(open, now));
   else

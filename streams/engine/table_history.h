@@ -46,9 +46,16 @@ class TableHistory {
     std::string key;
     Millis timestamp = 0;
   };
+  // A key's rows that a later record has replaced before follow() saw them, as after an outage.
+  struct Passed {
+    Touch touch;
+    RowVersions::Counts rows;
+  };
   // Versions begin and end only where windows end, so a row that changes all the time has one for each window.
   Millis time_of(Millis window) const { return window == no_time ? no_time : windows_.end_of(window - 1); }
   Millis time_of_change(const std::string& row, Millis open, Millis now) const;
+  Millis first_time_of(Millis change, Millis open) const;
+  void follow_passed(Millis open, Millis now);
   Status follow_rows(std::optional<std::string_view> key, Millis open, Millis now);
   Status follow_table(Millis open, Millis now);
   Status move_to(Millis time);
@@ -60,6 +67,7 @@ class TableHistory {
   RowVersions rows_, columns_;
   std::size_t loads_ = 0;
   std::map<std::string, Touch, std::less<>> touched_;  // by Table::prefix_of()
+  std::vector<Passed> passed_;                         // oldest first
   std::multimap<std::int64_t, std::string> erased_;    // rows, by their entry
   Millis shown_ = RowVersions::present;
   Prefixes backdated_;  // in what is shown

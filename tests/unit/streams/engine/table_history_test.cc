@@ -84,6 +84,18 @@ TEST_F(TableHistories, AChangeCountsFromItsTimeButNeverForAClosedWindow) {
   EXPECT_EQ(rows_at(10), "ams/1=B ");
 }
 
+TEST_F(TableHistories, ACatchUpKeepsEachVersionOfAKey) {
+  change("ams/1", R"({"tenant":"A"})", 0, -1);
+  // After a start, the topic is read from its beginning.
+  for (const auto& [row, hour] :
+       {std::pair{R"({"tenant":"A"})", 0}, {R"({"tenant":"B"})", 10}, {R"({"tenant":"C"})", 20}}) {
+    ASSERT_TRUE(history_->expect_change("ams/1", hour * history_hour));
+    ASSERT_TRUE(select_->table(0).apply("ams/1", row));
+  }
+  ASSERT_TRUE(history_->follow(5 * history_hour, 100 * history_hour));
+  EXPECT_EQ(rows_at(9) + rows_at(10) + rows_at(19) + rows_at(20), "ams/1=A ams/1=B ams/1=B ams/1=C ");
+}
+
 TEST_F(TableHistories, OnlyAChangeOfAUsedColumnIsStored) {
   change("ams/1", R"({"tenant":"A"})", 0, -1);
   change("ams/2", R"({"tenant":"B"})", 0, -1);
