@@ -225,16 +225,16 @@ std::vector<Command> lake_commands() {
   constexpr Flag where_flag{"where", "FIELD=VALUE", "a field, a path such as guest.mail, or site, device or key; repeat it to require several"};
   constexpr Flag anywhere_flag{"anywhere", "", "also the rows that have the value as a word in another place"};
   constexpr Flag from_flag{"from", "TIME", "only what happened from then on: a time (2026-03-01, 2026-03-01T08:00:00Z) or an age (30d)"};
-  constexpr Flag to_flag{"to", "TIME", "only what happened before then; a date is the midnight that begins it, in this machine's zone"};
+  constexpr Flag to_flag{"to", "TIME", "only what happened before then; a date is the midnight that begins it, in the site's zone"};
   constexpr Flag lakes_flag{"lake", "NAME,...", "the lakes to wait for; default: all that have the tables"};
   constexpr Flag wait_flag{"wait", "DURATION", "how long to wait for the lakes; default: 10m"};
   return {
     {"erase", "TOPIC [TOPIC...]", "Erase a person's events, and list each copy that remains", erase_events,
-     {where_flag, {"field", "FIELD", "the field of --values-file"}, {"values-file", "FILE", "up to 1,000 values, one in each line"},
+     {where_flag, {"field", "FIELD", "the field of --values-file"}, {"values-file", "FILE", "up to 1,000 values: one in each line, or a CSV file with the column FIELD"},
       anywhere_flag, from_flag, to_flag, {"dry-run", "", "only count the events"}, lakes_flag, config_flag, wait_flag,
       {"root", "DIR", "holds etc/edgelog with backup.toml; default: /"}, yes_flag},
      {"doors --where card=4711", "doors --field card --values-file cards.txt", "climate energy --where key=ams/flat-2 --to 2026-12-01"}},
-    {"lake erase", "TOPIC [TOPIC...]", "Erase a person's rows from every file of these topics' tables", lake_erase,
+    {"lake erase", "TOPIC [TOPIC...]", "The same as `edgelog erase`; it can also list the lake's rows", lake_erase,
      {where_flag, anywhere_flag, from_flag, to_flag, {"dry-run", "", "only count the rows, and show some"},
       {"csv", "", "with --dry-run: print all of them"}, lakes_flag, config_flag, wait_flag, yes_flag},
      {"doors --where badge=4711", "doors visits --where site=ams --where person=7", "doors --where badge=4711 --dry-run --csv",

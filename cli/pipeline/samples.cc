@@ -8,6 +8,7 @@
 #include "cli/pipeline/layout.h"
 #include "cli/pipeline/programs.h"
 #include "common/config/quantity.h"
+#include "common/csv/time_reader.h"
 #include "common/fleet/bundle.h"
 #include "common/io/files.h"
 #include "common/json/builder.h"
@@ -91,6 +92,20 @@ Status add_messages(const SampleSite& site, const std::string& path, Samples& sa
   return Error{Code::invalid, path + ": the mapping cannot run; see above"};
 }
 
+// A row without a time has that of the row before it.
+Result<std::int64_t> time_of_given(const json::Object& row, std::int64_t time_ms, const std::string& place) {
+  for (const json::Field& field : row) {
+    if (field.name != "time_ms" && field.name != "window_start_ms") continue;
+    const bool is_text = field.value.raw.starts_with('"');
+    const auto instant = is_text ? csv::instant_in(field.value.text) : row.integer(field.name);
+    if (!instant)
+      return Error{Code::invalid, fmt::format("{}: {} is {}: expected milliseconds, or a time with its UTC offset",
+                                              place, field.name, field.value.raw)};
+    time_ms = *instant;
+  }
+  return time_ms;
+}
+
 Status add_given(const std::string& topic, const std::string& path, Samples& samples) {
   const auto bytes = TAKE(cli::read_given_file(path));
   const auto content = TAKE(text::read_whole(bytes, path));
@@ -103,8 +118,8 @@ Status add_given(const std::string& topic, const std::string& path, Samples& sam
     if (!row)
       return Error{Code::invalid, fmt::format("{}:{}: expected a JSON object with `key` and the fields", path, number)};
     json::Builder value;
+    time_ms = TAKE(time_of_given(*row, time_ms, fmt::format("{}:{}", path, number)));
     for (const json::Field& field : *row) {
-      if (field.name == "time_ms" || field.name == "window_start_ms") time_ms = row->integer(field.name);
       if (field.name != "key" && field.name != "time_ms") value.raw(field.name, field.value.raw);
     }
     add_record(samples, topic, row->text("key"), time_ms, value.json(), "{}");

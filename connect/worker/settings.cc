@@ -7,6 +7,7 @@
 #include <set>
 #include <string_view>
 
+#include "common/config/flags.h"
 #include "common/config/kafka.h"
 #include "common/config/settings.h"
 #include "common/rdkafka/client.h"
@@ -249,7 +250,7 @@ std::vector<const char*> without_removal(int argc, const char* const* argv, Conn
     if (word == "--config" && i + 1 < argc) config.file = argv[i + 1];
     if (word.starts_with("--config=")) config.file = word.substr(word.find('=') + 1);
     if (word == "--remove-source")
-      config.removes = i + 1 < argc ? argv[++i] : "";
+      config.removes = i + 1 < argc && !config::looks_like_flag(argv[i + 1]) ? argv[++i] : "";
     else if (word.starts_with("--remove-source="))
       config.removes = word.substr(word.find('=') + 1);
     else
