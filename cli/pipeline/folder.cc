@@ -166,13 +166,13 @@ bool Jobs::reads(const std::string& topic) const {
 Status Jobs::check_zone(const streams::Query& query, const std::set<std::string>& zones) const {
   const auto gives_days = [&](const auto& entry) {
     const streams::Query& writer = entry.second;
-    return writer.windows && writer.windows.every % streams::day_ms == 0 &&
-           std::ranges::count(query.topics(), writer.to) > 0;
+    return query.has_days() && writer.has_days() && std::ranges::count(query.topics(), writer.to) > 0;
   };
   if (!query.lacks_zone() || zones.size() < 2 || std::ranges::any_of(queries, gives_days)) return Ok{};
-  return wrong_folder(fmt::format(
-      "{}: its windows ({}) need a time zone, and the sites have several ({}); add one, such as zone = \"{}\"",
-      query.path, query.grid, fmt::join(zones, ", "), *zones.begin()));
+  return wrong_folder(
+      fmt::format("{}: its {} need a time zone, and the sites have several ({}); add one, such as zone = \"{}\"",
+                  query.path, query.has_days() ? "windows (" + query.grid + ")" : "dates and times of day",
+                  fmt::join(zones, ", "), *zones.begin()));
 }
 
 std::string text_of(const pipeline::ConnectorText& connector) {

@@ -65,7 +65,7 @@ constexpr std::string_view tables_prefix = "edgelog.tables.";
 
 bool is_use_of_tables(Operation operation, Resource resource, std::string_view name) {
   return resource == Resource::topic && name.starts_with(tables_prefix) &&
-         (operation == Operation::read || operation == Operation::write);
+         (operation == Operation::read || operation == Operation::write || operation == Operation::describe);
 }
 
 // Without these two topics, a reader would miss the lake's rows, or count an import that was undone.
@@ -126,7 +126,9 @@ bool Acls::allows(const Who& who, Operation operation, Resource resource, std::s
                                     "edgelog-streams." + std::string(name.substr(tables_prefix.size())));
   const auto counts = [&](const Acl& acl) {
     if (by_name_only) return acl.pattern == Pattern::literal && acl.name == name && acl.principal != any_user;
-    return !hides_tables || acl.name.starts_with(tables_prefix);
+    // A consumer that subscribes by a pattern stops at a topic that it may see but not read.
+    const bool only_shows = operation == Operation::describe && acl.operation != Operation::read;
+    return !hides_tables || only_shows || acl.name.starts_with(tables_prefix);
   };
   bool allowed = false, denied = false;
   for (const std::string_view principal : {who.principal, any_user}) {

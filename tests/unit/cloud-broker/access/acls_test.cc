@@ -43,7 +43,8 @@ TEST(Acls, NoWildcardReachesTheTablesOfAnotherQuery) {
   constexpr std::string_view tables = "edgelog.tables.bills";
   EXPECT_FALSE(may({allow(all, "*"), allow(read, "edgelog.", Pattern::prefixed)}, read, tables));
   EXPECT_FALSE(may({allow(write, "*")}, write, tables));
-  EXPECT_TRUE(may({allow(read, "*")}, describe, tables));
+  EXPECT_FALSE(may({allow(read, "*")}, describe, tables));
+  EXPECT_TRUE(may({allow(describe, "*")}, describe, tables));
   EXPECT_TRUE(may({allow(read, "edgelog.tables.", Pattern::prefixed)}, read, tables));
   Acl runs = allow(write, "edgelog-streams.b", Pattern::prefixed);
   runs.resource = Resource::transactional_id;
