@@ -76,7 +76,8 @@ bool Eraser::is_replaced(const Erasure& erasure, std::size_t term, const Rows& r
   const auto [from, to] = erasure.request.replaced->periods[terms_[term].condition];
   const auto time_us = rows.cell(fixed::event_time, row);
   if (!time_us || *time_us / 1000 < from.value() || *time_us / 1000 >= to.value()) return false;
-  if (rows.cell(fixed::arrival_time, row).value_or(0) / 1000 <= erasure.request.made.value()) return true;
+  const auto arrival_us = rows.cell(fixed::arrival_time, row);  // A sink's table may lack it, also for the new rows.
+  if (arrival_us && *arrival_us / 1000 <= erasure.request.made.value()) return true;
   return !results_.has_import_header(rows, row) &&
          (erasure.reach.has(rows, row) || results_.has_refill_header(rows, row));
 }

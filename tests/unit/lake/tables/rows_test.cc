@@ -187,6 +187,22 @@ TEST(LakeEraser, AKeyIncludesThoseBelowItUnlessTheRequestIsOlder) {
   EXPECT_EQ(keys_left_by("key", "ams/flat-2", false), (Texts{"ams/flat-2/bath", "ams/flat-20", "rot/ams"}));
 }
 
+TEST(LakeEraser, AReplacementKeepsARowThatMayBeItsOwn) {
+  constexpr std::int64_t made_ms = 1'800'000'000'000, happened_ms = 1'700'000'000'000;
+  Request request{"01", "t", "salt", {{"key", digests_of("salt", "ams/hall")}}};
+  request.version = everywhere_version;
+  request.made = WallMillis{made_ms};
+  request.replaced.emplace().periods.emplace_back(WallMillis{happened_ms}, WallMillis{happened_ms + 1});
+  const std::string time = std::to_string(happened_ms);
+  const std::vector<EventHeader> headers{{"edgelog.clock", "ok"}, {"edgelog.time", time}};
+  Sheet sheet({});
+  for (const std::int64_t arrival_ms : {made_ms, made_ms + 1, std::int64_t{-1}})
+    sheet.maker.add({0, static_cast<std::int64_t>(sheet.rows.count), arrival_ms, "ams/hall", "{}", headers},
+                    sheet.schema, sheet.rows);
+  Eraser({{request, {.arrived_by = request.made}}}).erase(sheet.schema.columns(), sheet.rows);
+  EXPECT_THAT(sheet.rows.cells(fixed::offset).values, testing::ElementsAre(1, 2));
+}
+
 TEST(LakeEraser, TakesOnlyTheNamedPathAndComparesTextAsText) {
   expect_exactly({{"person", "7"}},
                  {R"({"person":7})", R"({"person":"7"})", R"({"Person":7.0})", R"({"person":[1,7]})"},
