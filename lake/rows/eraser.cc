@@ -85,9 +85,9 @@ bool Eraser::is_replaced(const Erasure& erasure, std::size_t term, const Rows& r
 void Eraser::note(Finding finding, const Rows& rows, std::vector<Finding>& findings) const {
   finding.erasure = terms_[finding.hit.term].erasure;
   const Erasure& erasure = erasures_[finding.erasure];
-  const bool counts = erasure.request.replaced
-                          ? finding.hit.exact && is_replaced(erasure, finding.hit.term, rows, finding.row)
-                          : applies(erasure, rows, finding.row);
+  const bool is_key = finding.hit.exact && finding.column == fixed::device;  // and not a field that is named so
+  const bool counts = erasure.request.replaced ? is_key && is_replaced(erasure, finding.hit.term, rows, finding.row)
+                                               : applies(erasure, rows, finding.row);
   if (counts) findings.push_back(finding);
 }
 

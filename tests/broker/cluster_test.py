@@ -1,7 +1,5 @@
 """Runs tests/broker/cluster.py, which says what it checks."""
 
-import pytest
-
 from tests.support.harness import scenario
 
 PROGRAM = 'tests.broker.cluster'
