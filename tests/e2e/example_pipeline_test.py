@@ -217,19 +217,25 @@ class ExamplePipeline(harness.TestCase):
         self.expected |= rows_of(north, self.rooms)
         self.await_table()
 
-        # Only the rows that depend on a late reading are computed again, with the rooms as they are now.
+        # A window keeps the rooms of its time, also when it is corrected or first computed after an edit.
+        former_rooms = dict(self.rooms)
         self.edit_rooms()
         self.sites['south'].link.restore()
-        late = rows_of(south[cut:], self.rooms)
-        self.expected |= {place: row for place, row in rows_of(south, self.rooms).items() if place in late}
+        self.expected |= rows_of(south, former_rooms)
         self.await_table()
 
         last = self.of(3, 'north', 'south')
         self.deliver_with_kills(last)
-        self.expected |= rows_of(last, self.rooms)
+        self.expected |= rows_of(last, former_rooms)
+        self.await_table()
+
+        now_ms = int(time.time()) * 1000
+        present = list({reading.device: reading._replace(time_ms=now_ms) for reading in last}.values())
+        self.send(present)
+        self.expected |= rows_of(present, self.rooms)
         self.await_table()
         counted = self.world.rows('query', 'SELECT count(*) AS n FROM climate')
-        self.assertEqual(counted, [{'n': len(self.readings)}])
+        self.assertEqual(counted, [{'n': len(self.readings) + len(present)}])
         for worker in self.pipeline.workers:
             harness.until(lambda worker=worker: get(f'http://{worker.address}/readyz')[0] == 200, 'it is ready', SECONDS)
         print(f'{len(self.readings)} readings, {len(self.expected)} rows')
