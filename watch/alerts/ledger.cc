@@ -123,7 +123,7 @@ void Ledger::drop_suspects(const SiteFacts& facts, Now now) {
   std::erase_if(suspects_, [&](const auto& entry) {
     const Suspect& suspect = entry.second;
     if (suspect.found || suspect.weight_ms > 0) return false;
-    if (suspect.finding.kind != "lost_events") return true;
+    if (suspect.finding.kind != "lost_events" && suspect.finding.kind != "missed_events") return true;
     Notice loss = notice_of(suspect.finding, suspect.since_ms, 0, facts);
     loss.open = false;
     loss.ended_ms = now.wall_ms;
