@@ -22,9 +22,9 @@ inline constexpr std::array common_secrets{
     "*encryptionkey",
     // What opens a door or disarms an alarm.
     "*pin_code", "*pincode", "*passcode", "*alarm_code", "*action_code", "*admin_code", "*user_code", "*master_code",
-    "*door_code", "*doorcode", "*gate_code", "*access_code", "*accesscode", "*keypad_code", "*keypadcode",
-    "*entry_code", "*entrycode", "*unlock_code", "*unlockcode", "lock_code", "lockcode", "*disarm_code", "arm_code",
-    "*security_code", "*securitycode", "*duress_code", "*usercode:", "pairing_code*", "qrcode*:",
+    "door_code", "*_door_code", "*doorcode", "gate_code", "*_gate_code", "*access_code", "*accesscode", "*keypad_code",
+    "*keypadcode", "*entry_code", "*entrycode", "*unlock_code", "*unlockcode", "lock_code", "lockcode", "*disarm_code",
+    "arm_code", "*security_code", "*securitycode", "*duress_code", "*usercode:", "pairing_code*", "qrcode*:",
     // Keys of radio networks.
     "*appkey*", "app_key", "app_s_key", "appskey", "nwk_key", "*nwk_s_*key", "nwkskey", "aeskey", "network_key"};
 
@@ -70,10 +70,13 @@ inline bool is_common_secret(std::string_view field) {
   return std::ranges::any_of(common_secrets, [&](const char* one) { return fits_pattern(field_pattern(one), name); });
 }
 
-// A board's pin is called 4, "D4" or "GPIO17", while a PIN has at least four digits. `value` may be JSON.
+// A board's pin is called 4, "D4" or "GPIO17", while a PIN has at least four digits. A fraction is a reading,
+// such as the input power `Pin`. `value` may be JSON.
 inline bool is_gpio_pin(std::string_view field, std::string_view value) {
   constexpr std::size_t value_bytes_max = sizeof R"("GPIO17")" - 1;
-  return is_pin_name(field) && value.size() <= value_bytes_max && std::ranges::count_if(value, is_digit) < 4;
+  if (!is_pin_name(field)) return false;
+  if (is_json_number(value) && value.contains('.') && !value.ends_with(".0")) return true;
+  return value.size() <= value_bytes_max && std::ranges::count_if(value, is_digit) < 4;
 }
 
 }  // namespace edgelog::text

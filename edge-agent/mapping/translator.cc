@@ -3,8 +3,10 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <map>
 #include <utility>
 
+#include "common/base/hash.h"
 #include "edge-agent/mapping/gap_record.h"
 #include "edge-agent/mapping/json_text.h"
 #include "edge-agent/mapping/mapping_lists.h"
@@ -20,6 +22,16 @@ namespace {
 
 constexpr std::size_t delivery_topic_bytes_max = 1024;
 constexpr std::size_t reused_messages_max = 16, reused_delivery_bytes_max = 256 << 10;
+
+// Equal states in one list are no repeats of each other: a button was pressed twice within a tick of the clock.
+void number_equal_states(std::span<Translated> messages) {
+  std::map<std::pair<std::string_view, std::uint64_t>, int> seen;
+  for (Translated& message : messages) {
+    if (!message.identity || !message.toggles || message.element.empty() || message.count == 0) continue;
+    if (const int earlier = seen[{message.events.front().key, *message.identity}]++; earlier > 0)
+      message.identity = fnv1a(std::to_string(earlier), *message.identity);
+  }
+}
 
 }  // namespace
 
@@ -49,6 +61,7 @@ std::span<Translated> Translator::translate(std::string_view topic, std::span<co
     if (!overflows()) translate_one(payload, retained);
   }
   translate_missed_alarm();
+  number_equal_states(std::span(messages_).first(count_));
   if (overflows()) {
     count_ = 0;
     add_message({.bytes = payloads.front().bytes, .whole_bytes = bytes_in_, .converted = payloads.front().converted})

@@ -65,6 +65,7 @@ TEST(Secrets, LeaveValidJsonBehind) {
   EXPECT_EQ(without(R"({"Password":"a\",}"})"), "{}");
   EXPECT_EQ(without(R"({"a":1, "pin1" : {"x":[1,2]} , "wifiPassword":null})"), R"({"a":1})");
   EXPECT_EQ(without(R"([{"pin2":1,"a":2},{"a":{"pin3":4}}])"), R"([{"a":2},{"a":{}}])");
+  EXPECT_EQ(without(R"({"Pin":230.5,"outdoor_code":7,"aggregate_code":8})"), "unchanged");
   EXPECT_EQ(without(R"({"mode":"password","pin":4,"note":"\"password\":"})"), "unchanged");
 }
 
