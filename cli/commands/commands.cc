@@ -73,7 +73,7 @@ std::vector<Command> fleet_commands() {
      {{"names", "NAME,...", "more names for its certificates"}, {"add", "HOST,...", "form a cluster with these servers"},
       {"join", "CODE", "join the server that printed this code"},
       {"from", "FOLDER", "recover a lost server from its backup folder"},
-      {"lake", "TOPIC,...", "keep these topics as tables for SQL"}, {"renew-secrets", "", "replace the passwords and tokens that setup has made"}},
+      {"lake", "TOPIC,...", "keep these topics as tables for SQL"}, {"renew-secrets", "", "replace the passwords, tokens and CAs that setup has made"}},
      {"log.example.org"}, {"edgelog-setup"}},
     {"site list", "", "List the buildings with their agents, alarms and devices", site_list,
      site_list_flags(),

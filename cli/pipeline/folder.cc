@@ -162,17 +162,19 @@ bool Jobs::reads(const std::string& topic) const {
   return std::ranges::any_of(connectors, is_sink) || std::ranges::any_of(queries, is_reader);
 }
 
-// A query that reads another one's days takes their zone.
+// A query whose days are made of another one's takes their zone.
 Status Jobs::check_zone(const streams::Query& query, const std::set<std::string>& zones) const {
   const auto gives_days = [&](const auto& entry) {
     const streams::Query& writer = entry.second;
     return writer.windows && writer.windows.every % streams::day_ms == 0 &&
            std::ranges::count(query.topics(), writer.to) > 0;
   };
-  if (!query.lacks_zone() || zones.size() < 2 || std::ranges::any_of(queries, gives_days)) return Ok{};
-  return wrong_folder(fmt::format(
-      "{}: its windows ({}) need a time zone, and the sites have several ({}); add one, such as zone = \"{}\"",
-      query.path, query.grid, fmt::join(zones, ", "), *zones.begin()));
+  if (!query.lacks_zone() || zones.size() < 2) return Ok{};
+  if (query.has_days() && std::ranges::any_of(queries, gives_days)) return Ok{};
+  const std::string needs = query.has_days() ? "windows (" + query.grid + ")" : "dates and times of day";
+  return wrong_folder(
+      fmt::format("{}: its {} need a time zone, and the sites have several ({}); add one, such as zone = \"{}\"",
+                  query.path, needs, fmt::join(zones, ", "), *zones.begin()));
 }
 
 std::string text_of(const pipeline::ConnectorText& connector) {

@@ -140,3 +140,6 @@ class Folder(harness.TestCase):
         self.assertIn('need a time zone, and the sites have several', self.outcome(2, '--update'))
         write_text(self.pipeline / 'queries/daily.toml', query + 'zone = "UTC"\n')
         self.outcome(0, '--update')
+        dated = 'sql = "SELECT date(event_time) AS day FROM daily"\nfrom.daily = {}\nto = "dated"\n'
+        write_text(self.pipeline / 'queries/dated.toml', dated)
+        self.assertIn('dates and times of day need a time zone', self.outcome(2, '--update'))
