@@ -127,13 +127,13 @@ std::vector<std::string> EraseCommand::notes_on_unmet_values() const {
     return std::ranges::any_of(
         salts, [&](const std::string& salt) { return std::ranges::any_of(lake::digests_of(salt, value), has_hash); });
   };
+  const char* const narrowed = conditions_.size() > 1 || from_ || to_ ? " that meets all conditions" : "";
   std::vector<std::string> sentences;
   for (const auto& [field, values, origins] : conditions_)
     for (const std::string& value : values)
       if (!is_met(value))
         sentences.push_back(fmt::format(R"(Found no event with the {} "{}"{}{}.)", field, value,
-                                        origins.empty() ? "" : " (" + origins.at(value) + ')',
-                                        conditions_.size() > 1 || from_ || to_ ? " that meets all conditions" : ""));
+                                        origins.empty() ? "" : " (" + origins.at(value) + ')', narrowed));
   return sentences;
 }
 
