@@ -123,6 +123,14 @@ UserRecords users_in(const restore::Plan& plan) {
   return users;
 }
 
+static std::vector<std::string> lines_with_names(
+    std::initializer_list<std::pair<const char*, std::set<std::string>*>> headings) {
+  std::vector<std::string> lines;
+  for (const auto& [heading, names] : headings)
+    if (!names->empty()) lines.push_back(names_line(heading, *names));
+  return lines;
+}
+
 std::vector<std::string> keep_recorded_logins(restore::Plan& plan, const std::map<Buffer, std::string>& recorded) {
   const UserRecords saved = users_in(plan);
   std::set<std::string> present, removed, without_password, added;
@@ -138,13 +146,10 @@ std::vector<std::string> keep_recorded_logins(restore::Plan& plan, const std::ma
     }
   std::ranges::copy_if(present, std::inserter(added, added.end()),
                        [&](const std::string& user) { return !saved.contains(user); });
-  std::vector<std::string> lines;
-  for (const auto& [heading, names] :
-       {std::pair("  Removed since, and still removed: ", &removed), std::pair("  With their later rights: ", &changed),
-        std::pair("  WITHOUT a password, since theirs was replaced; run `edgelog user password`: ", &without_password),
-        std::pair("  Added since, and gone: ", &added)})
-    if (!names->empty()) lines.push_back(names_line(heading, *names));
-  return lines;
+  return lines_with_names(
+      {std::pair("  Removed since, and still removed: ", &removed), std::pair("  With their later rights: ", &changed),
+       std::pair("  WITHOUT a password, since theirs was replaced; run `edgelog user password`: ", &without_password),
+       std::pair("  Added since, and gone: ", &added)});
 }
 
 Status note_age_of_logins(const Path& staging, const Path& data, const restore::Plan& plan,

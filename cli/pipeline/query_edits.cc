@@ -136,6 +136,11 @@ void check_none_waits_for(const Query& removed, const Jobs& after, Plan& plan) {
                       reader, removed.name));
 }
 
+void check_removed_queries(const JobHistory& history, const Jobs& after, Plan& plan) {
+  for (const JobFlow& old : history.before)
+    if (old.query && !after.queries.contains(old.query->name)) check_none_waits_for(*old.query, after, plan);
+}
+
 }  // namespace
 
 Status check_queries(const Planning& planning, const JobHistory& history, const std::set<std::string>& zones,
@@ -153,8 +158,7 @@ Status check_queries(const Planning& planning, const JobHistory& history, const 
     if (check.has_run() || std::ranges::none_of(plan.changes, is_added)) continue;
     if (const Status zoned = jobs.check_zone(*job.query, zones); !zoned) plan.obstacles.push_back(zoned.error().what);
   }
-  for (const JobFlow& old : history.before)
-    if (old.query && !jobs.queries.contains(old.query->name)) check_none_waits_for(*old.query, jobs, plan);
+  check_removed_queries(history, jobs, plan);
   return Ok{};
 }
 
