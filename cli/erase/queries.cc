@@ -209,6 +209,10 @@ class QueryWait {
         return std::string("it goes on by itself unless `edgelog status` shows a fault; repeat this command later");
       show_progress(fmt::format("Waiting for the query {} to compute its results again", name));
     }
+    return remaining_obstacle(query, goal);
+  }
+
+  std::string remaining_obstacle(const AwaitedQuery& query, const Goal& goal) const {
     if (goal.obeyed > 0 && recomputed_.empty() && !query.progress.uncorrected.empty())
       return std::string(
           "the rows that its lookup tables had are not known; run the `edgelog recompute` that `edgelog status` shows, "

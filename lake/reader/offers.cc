@@ -114,23 +114,25 @@ Status fetch_offers(Cluster& cluster, OffersByLake& offers) {
                                           lakes_topic, offers_max)};
 }
 
+std::string encode_kept_topic(const std::string& name, const KeptTopic& kept) {
+  json::Builder table;
+  table.text("name", name).integer("retention_ms", kept.retention_ms);
+  table.integer("complete_since_ms", kept.complete_since_ms).integer("senders_since_ms", kept.senders_since_ms);
+  table.integer("lost_until_ms", kept.lost_until_ms).integer("epoch", kept.epoch);
+  if (kept.oldest_ms) table.integer("oldest_ms", *kept.oldest_ms);
+  if (kept.is_awaited) table.boolean("awaited", true);
+  if (kept.has_results) table.boolean("results", true);
+  if (!kept.table.empty()) table.text("table", kept.table).text("topic_id", kept.topic_id);
+  if (kept.lost) table.raw("lost", lost_history_json(*kept.lost));
+  if (kept.former) table.raw("former", former_topic_json(*kept.former));
+  return table.json();
+}
+
 // Version 0.8 passes over a record without `urls`.
 std::string encode_offer(const Offer& offer) {
   std::vector<std::string> urls, topics;
   for (const std::string& url : offer.urls) urls.push_back(json::quoted(url));
-  for (const auto& [name, kept] : offer.topics) {
-    json::Builder table;
-    table.text("name", name).integer("retention_ms", kept.retention_ms);
-    table.integer("complete_since_ms", kept.complete_since_ms).integer("senders_since_ms", kept.senders_since_ms);
-    table.integer("lost_until_ms", kept.lost_until_ms).integer("epoch", kept.epoch);
-    if (kept.oldest_ms) table.integer("oldest_ms", *kept.oldest_ms);
-    if (kept.is_awaited) table.boolean("awaited", true);
-    if (kept.has_results) table.boolean("results", true);
-    if (!kept.table.empty()) table.text("table", kept.table).text("topic_id", kept.topic_id);
-    if (kept.lost) table.raw("lost", lost_history_json(*kept.lost));
-    if (kept.former) table.raw("former", former_topic_json(*kept.former));
-    topics.push_back(table.json());
-  }
+  for (const auto& [name, kept] : offer.topics) topics.push_back(encode_kept_topic(name, kept));
   json::Builder out;
   out.integer("v", 1);
   if (!urls.empty()) out.array("urls", urls);

@@ -70,7 +70,10 @@ RecordMaker::RecordMaker(const Columns& columns, bool has_results)
       header_column_ = i;
   }
   if (producer_ != no_column) needed_.push_back(producer_);
-  if (!has_results) return;
+  if (has_results) find_result_fields(columns);
+}
+
+void RecordMaker::find_result_fields(const Columns& columns) {
   for (const std::size_t i : fields_) {
     const bool is_text = columns[i].type == Type::text;
     if (is_text && columns[i].field == key_field)

@@ -26,6 +26,7 @@ class RecordMaker {
   Event make(const Rows& rows, std::size_t row);
 
  private:
+  void find_result_fields(const Columns& columns);
   std::vector<json::Field> members_in(const Rows& rows, std::size_t column, std::size_t row);
   std::optional<std::string_view> header_value(const json::Value& value);
   bool has_header(std::string_view name) const;

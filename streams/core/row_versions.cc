@@ -8,6 +8,11 @@ namespace {
 
 constexpr std::size_t version_overhead_bytes = 100;
 
+// A version that only touches the period joins it if their counts are the same.
+bool is_left_alone(Range stay, Range period, bool has_same_count) {
+  return stay.to < period.from || (!has_same_count && (stay.to == period.from || stay.from == period.to));
+}
+
 }  // namespace
 
 void RowVersions::insert(Key key, Stay stay) {
@@ -47,7 +52,7 @@ void RowVersions::set(const std::string& row, Range period, std::int64_t count) 
     const Range stay{version->first.second, version->second.until};
     const bool is_same = version->second.count == count;
     if (is_same && hull_of(stay, period) == stay) return;
-    if (stay.to < period.from || (!is_same && (stay.to == period.from || stay.from == period.to))) {
+    if (is_left_alone(stay, period, is_same)) {
       ++version;
       continue;
     }
