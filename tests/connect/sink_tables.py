@@ -67,7 +67,8 @@ def no_name_collides_and_no_value_is_cut(world: Connectors, postgres: Postgres) 
         + sink(postgres, 'ids', 'ids', rows='latest', key_column='id')
         + file_sink(world, 'boxes')
     ).start()
-    written(world, worker, boxes=2, cut=1, ids=2, file=2)
+    written(world, worker, boxes=2, cut=1, ids=1, file=2)
+    world.expect(lambda: len(world.dead_letters('ids')), 1)  # The key 01 is not the number 1.
     world.produce('excluded', [('room-12', None)])
     written(world, worker, cut=2)
     assert postgres.value("SELECT misfits FROM boxes WHERE key = 'a'") == '{"xmax": 20, "xmin": 10}'
