@@ -153,7 +153,7 @@ Status SinkErasures::erase(Task& task, bool undoes) {
     // A table of latest rows has never taken imported history, except replayed events, which it marks.
     if (restores && !std::ranges::contains(table.description.columns, import_column, &Column::name)) continue;
     TableEraser eraser(*sink_.store, erasure_in(table, due, undoes), [this] { return !stop_; });
-    has_searched = has_searched || eraser.has_work();
+    has_searched |= eraser.has_work();
     for (ops::SinkReport& report : task.reports) report.is_busy = has_searched;
     if (eraser.has_work()) static_cast<void>(publish(task));  // The rows must go even if nobody can be told.
     const auto in_table = TAKE(eraser.run());
