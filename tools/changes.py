@@ -7,8 +7,8 @@ from pathlib import Path
 
 import includes
 
-# A commit that has passed lint. Move it forward after a large change has passed CI. The gate reads every file.
-LINTED = '4e4a455393e8182a38c1d14a29de4fa98be93943'
+# CI lints what has changed since this commit, and the gate reads every file. Move it forward after a large change.
+LINTED = '42849d126f8a8fcd97f16068f7d21313adfedd04'
 # The files of this commit have no bound on the complexity of their functions, also after they have moved.
 DENSE = '77fea16d137556b1f8b23ca21f745389878a08dd'
 
