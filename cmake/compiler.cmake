@@ -53,5 +53,10 @@ if(EDGELOG_CCACHE)
   # Paths are hashed relative to the checkout, so that a second clone finds what the first one compiled.
   set(CMAKE_CXX_COMPILER_LAUNCHER env CCACHE_BASEDIR=${CMAKE_SOURCE_DIR} CCACHE_NOHASHDIR=1 CCACHE_DEPEND=1
     CCACHE_SLOPPINESS=pch_defines,time_macros,include_file_mtime,include_file_ctime ${EDGELOG_CCACHE})
+  if(CMAKE_CXX_COMPILER_ID STREQUAL "GNU")
+    # ccache cannot tell that c++ is GCC. It would then reject each checkout's precompiled header for its time, as it must
+    # for clang, and with it every unit.
+    list(INSERT CMAKE_CXX_COMPILER_LAUNCHER 1 CCACHE_COMPILERTYPE=gcc)
+  endif()
   set(CMAKE_C_COMPILER_LAUNCHER ${CMAKE_CXX_COMPILER_LAUNCHER})
 endif()
