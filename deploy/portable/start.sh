@@ -18,5 +18,5 @@ fi
 export EDGELOG_ARCHIVE GCONV_PATH TZDIR OPENSSL_CONF SSL_CERT_FILE
 # procd preloads a library that needs musl.
 unset LD_PRELOAD
-exec "$EDGELOG_ARCHIVE/lib/edgelog-agent" --inhibit-cache --library-path "$EDGELOG_ARCHIVE/lib" \
+exec "$EDGELOG_ARCHIVE/lib/edgelog-agent" --inhibit-cache --inhibit-rpath '' --library-path "$EDGELOG_ARCHIVE/lib" \
   "$EDGELOG_ARCHIVE/libexec/edgelog-agent" "$@"
