@@ -13,6 +13,7 @@
 #include "streams/engine/relay.h"
 #include "streams/query/decoder.h"
 #include "streams/query/output.h"
+#include "streams/query/site_clocks.h"
 
 namespace edgelog::streams {
 namespace {
@@ -33,6 +34,12 @@ Millis time_in_number(std::string_view text, std::int64_t per_second) {
   if (per_second == 0) per_second = guess_per_second(number);
   if (per_second == 1) return number < 1e12 ? std::llround(number * 1'000) : -1;
   return text::to_number<std::int64_t>(text).value_or(static_cast<std::int64_t>(number)) / (per_second / 1'000);
+}
+
+const Zone* zone_of_key(const Query& query, std::string_view key) {
+  if (!query.has_several_zones()) return query.zone ? &*query.zone : nullptr;
+  const SiteClocks::Clock* const clock = query.sites->of(key);
+  return clock == nullptr ? nullptr : &clock->zone;
 }
 
 }  // namespace
@@ -117,8 +124,9 @@ void Event::use_time_field(const Query& query) {
   Millis parsed = time_in_number(found->value.text, field.per_second);
   if (const auto written = parsed < 0 ? text::parse_iso8601(found->value.text) : std::nullopt) {
     time_fault = R"(has no UTC offset; add the device's zone to the query, such as zone = "UTC")";
-    if (!written->offset_minutes && !query.zone) return;
-    parsed = written->offset_minutes ? written->wall().value() : query.zone->from_local(written->wall().value());
+    const Zone* const zone = written->offset_minutes ? nullptr : zone_of_key(query, key);
+    if (!written->offset_minutes && zone == nullptr) return;
+    parsed = zone == nullptr ? written->wall().value() : zone->from_local(written->wall().value());
   }
   time_fault = "is neither a time in ISO 8601 nor a number of seconds or milliseconds since 1970";
   if (parsed < 0 || parsed >= year_10000) return;

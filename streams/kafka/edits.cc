@@ -9,6 +9,7 @@
 #include "common/io/loop.h"
 #include "common/text/iso8601.h"
 #include "streams/kafka/group_checkpoints.h"
+#include "streams/query/grid.h"
 
 namespace edgelog::streams {
 namespace {
@@ -78,6 +79,11 @@ std::optional<TimeSource> time_source_in(const Checkpoint& checkpoint, const Que
   return std::nullopt;
 }
 
+// Where each site has its own days, a zone that comes or goes changes no other site's windows.
+std::string Edits::as_own(const std::string& grid) const {
+  return query_.sites && parts_of_grid(grid).lengths == parts_of_grid(query_.grid).lengths ? query_.grid : grid;
+}
+
 // A checkpoint of version 0.4 names no windows, but the start of its oldest open one shows many changes.
 void Edits::take(const Place& place, const Checkpoint& checkpoint) {
   has_other_time_ |= query_.windows && (checkpoint.timed == 0 ? had_other_time(query_, checkpoint.reads)
@@ -85,7 +91,7 @@ void Edits::take(const Place& place, const Checkpoint& checkpoint) {
   has_history_ = true;
   has_moved_ |= !checkpoint.to.empty() && checkpoint.to != query_.to;
   if (!checkpoint.grid.empty())
-    earlier_grid_ = checkpoint.grid;
+    earlier_grid_ = as_own(checkpoint.grid);
   else if (checkpoint.open != no_time &&
            (!query_.windows || query_.windows.pane_of(checkpoint.open) != checkpoint.open))
     earlier_grid_ = "others";
@@ -102,7 +108,8 @@ void Edits::take_result(const Record& record) {
   Writer& writer = writers_[name];
   writer.newest = std::max(writer.newest, window.value_or(record.at_ms));
   writer.has_windows |= window.has_value();
-  if (std::string grid = reader_.header(record, windows_header); !grid.empty()) writer.grid = std::move(grid);
+  if (const std::string grid = reader_.header(record, windows_header); !grid.empty())
+    writer.grid = name == query_.name ? as_own(grid) : grid;
 }
 
 Status Edits::check() const {

@@ -14,6 +14,7 @@
 #include "streams/kafka/edits.h"
 #include "streams/kafka/group_checkpoints.h"
 #include "streams/kafka/retention.h"
+#include "streams/query/grid.h"
 #include "streams/query/reach.h"
 
 namespace edgelog::streams {
@@ -59,6 +60,7 @@ class Resumption {
     note_beginnings(stored);
     if (has_replaced_topic_) keep_earlier_results(outbox);
     TRY(marks.resume(stored, checkpoints_, select_.uses_previous(), outbox, stop));
+    if (query_.sites) open_windows_of_new_zones();
     if (query_.windows && !select_.uses_previous()) TRY(rewind_changed_windows());
     TRY(edits_.follow_predecessor(checkpoints_, first_));
     if (looks_back(query_)) TRY(rewind_for_margins());
@@ -228,6 +230,16 @@ class Resumption {
     checkpoint.open = checkpoint.newest = next;
     checkpoint.first = oldest_result_;
     return Ok{};
+  }
+
+  // Each window that begins after the last closed one is open, although a further zone's may begin before `open`.
+  void open_windows_of_new_zones() {
+    for (Checkpoint& checkpoint : checkpoints_) {
+      if (checkpoint.open == no_time || checkpoint.grid == query_.grid) continue;
+      const Windows before = windows_of_grid(checkpoint.grid);
+      if (!before || parts_of_grid(checkpoint.grid).lengths != parts_of_grid(query_.grid).lengths) continue;
+      checkpoint.open = query_.windows.first_from(std::max(before.pane_of(checkpoint.open - 1) + 1, checkpoint.frozen));
+    }
   }
 
   // With longer windows than before, the oldest open one starts before the rows that `from` restores.

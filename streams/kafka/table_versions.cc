@@ -180,12 +180,15 @@ void TableVersions::stamp(Checkpoint& checkpoint) const {
   checkpoint.unknown_to = uncorrected_.to;
 }
 
+std::string lacks_tables_topic(const Query& query, std::string_view what) {
+  return fmt::format(
+      "{}: it cannot keep {}, since its login may not create topic {}; repeat `edgelog user add` for that login with "
+      "--role streams, and reload the service",
+      query.path, what, ops::tables_topic_of(query.name));
+}
+
 std::string TableVersions::problem() const {
-  if (!is_stored_)
-    return fmt::format(
-        "{}: it cannot keep the versions of its lookup tables, since its login may not create topic {}; repeat "
-        "`edgelog user add` for that login with --role streams, and reload the service",
-        query_.path, ops::tables_topic_of(query_.name));
+  if (!is_stored_) return lacks_tables_topic(query_, "the versions of its lookup tables");
   if (uncorrected_.empty()) return {};
   const auto show_time = [](Millis time) { return text::format_iso8601(WallMillis{time}); };
   return fmt::format(

@@ -9,6 +9,9 @@
 
 namespace edgelog::streams {
 
+// The problem of a query whose login may not use that topic.
+std::string lacks_tables_topic(const Query& query, std::string_view what);
+
 class TableVersions {
  public:
   // For each table, which of its present rows count for past windows too. It may be empty.

@@ -47,7 +47,7 @@ struct Output {
 
 // Its `time`, the zone of its SELECT if that has one, and `strict`: "record,lenient", or "event,Asia/Tokyo,strict".
 inline std::string rules_text(const Query& query) {
-  const std::string zone = query.reads_local_time && query.zone ? ',' + query.zone_name : "";
+  const std::string zone = query.sites || (query.reads_local_time && query.zone) ? ',' + query.clock_zone() : "";
   return std::string(name_of(query.time_source)) + zone + (query.strict ? ",strict" : ",lenient");
 }
 

@@ -18,12 +18,15 @@ std::int32_t count_partitions(const std::vector<Place>& places, const Source& so
       std::count_if(places.begin(), places.end(), [&](const Place& place) { return place.topic == source.topic; }));
 }
 
-// Only its task learns whether the query has run without being strict.
-Status check_select(Query query, const std::string& directory, const std::atomic<bool>& stop) {
+// Returns keeps_to_sites(). Only its task learns whether the query has run without being strict.
+Result<bool> check_select(Query query, const std::string& directory, const std::atomic<bool>& stop) {
   const auto select = open_select(query, directory, stop);
-  if (select) return Ok{};
+  if (select) return keeps_to_sites(query, **select);
+  if (!query.has_default_strict) return select.error();
   query.strict = false;
-  return query.has_default_strict && open_select(query, directory, stop) ? Status(Ok{}) : Status(select.error());
+  const auto lenient = open_select(query, directory, stop);
+  if (!lenient) return select.error();
+  return keeps_to_sites(query, **lenient);
 }
 
 }  // namespace
@@ -55,7 +58,8 @@ void QueryJob::stop() {
 }
 
 Status QueryJob::run(const std::atomic<bool>& stop) {
-  TRY(check_select(query_, environment_.data, stop));  // an instance that cannot run the query must not be given it
+  // An instance that cannot run the query must not be given it.
+  keeps_to_sites_ = TAKE(check_select(query_, environment_.data, stop));
   TRY(wait_for_topics(stop));
   if (stop) return Ok{};
   const auto member = TAKE(join());
@@ -130,6 +134,7 @@ Status QueryJob::look_at_topics(KafkaReader& reader) {
 
 Assignment QueryJob::assignment(std::int32_t number) const {
   Assignment task{environment_, query_, std::nullopt, inputs_, count_partitions(inputs_, query_.sources.front())};
+  task.keeps_to_sites = keeps_to_sites_;
   if (!query_.split) return task;
   task.partition = number;
   std::erase_if(task.inputs, [&](const Place& place) { return place.partition != number; });
