@@ -30,11 +30,12 @@ constexpr std::size_t backdated_tables_max = 1'000;
 // What the checkpoints of a query say (docs/internals/formats.md, "Queries").
 struct RecomputedQuery {
   std::int64_t tasks = 1;
-  std::string zone = {};  // Empty: its windows have none.
+  std::string zone = {};  // Empty: its windows have none, or several.
 };
 
 // `grid` is such as "1d in Europe/Amsterdam" or "1h every 5m".
 std::string zone_of_grid(const std::string& grid) {
+  if (grid.contains(',')) return "";  // Each site has its own.
   if (const std::size_t at = grid.find(" in "); at != std::string::npos) return grid.substr(at + 4);
   return grid.ends_with('d') || grid.ends_with('w') || grid.ends_with("mo") ? "UTC" : "";
 }
@@ -99,6 +100,8 @@ class RecomputeCommand {
     const auto goes_on = TAKE(consequences_of(preview).agreed(call_, name_));
     if (!goes_on) return Ok{};
     request_.seal = preview.seal;
+    call_.concerned = fmt::format("{} {}", plural(preview.changed + preview.added + preview.retracted, "result"),
+                                  windows_text(preview.windows));
     TRY(ask("to accept the request"));
     TRY(await_readers(lakes));
     return report(preview);

@@ -4,6 +4,7 @@
 
 #include "common/text/event_columns.h"
 #include "common/text/history.h"
+#include "common/text/results.h"
 #include "ops/adapters/terminal.h"
 #include "ops/erase/finder.h"
 #include "ops/model/format.h"
@@ -40,12 +41,10 @@ Status hide_void_results(Cluster& cluster, const std::string& topic, const Erase
 
 // The same for the records that replace each other (docs/internals/formats.md, "Queries"). Empty for any other.
 std::string identity_of_result(const EventView& record) {
-  const std::string_view relay = record.header("edgelog.relay"), task = record.header("edgelog.query");
-  const std::string_view value = record.value();
-  std::string_view window = relay.substr(0, relay.find(',', relay.find(',') + 1));
-  if (relay.empty() && !task.empty() && value.starts_with(R"({"window_start_ms":)"))
-    window = value.substr(0, value.find_first_of(",}"));
-  return window.empty() ? "" : fmt::format("{} {} {} {}", record.partition.value(), task, window, record.key());
+  const auto result = text::read_result(record.value(), [&](const char* name) { return record.header(name); });
+  if (!result) return "";
+  return fmt::format("{} {} {} {} {}", record.partition.value(), record.header(text::query_header), result->query,
+                     result->window_ms, record.key());
 }
 
 text::EventTimes times_of_record(const EventView& record) {
@@ -131,7 +130,7 @@ class DerivedResults {
 Status hide_retracted_results(Cluster& cluster, const std::string& topic) {
   std::map<std::string, std::int64_t> retracted_at;  // by identity
   TRY(visit_whole_topic(cluster, topic, [&](const EventView& record) {
-    if (record.value().ends_with(R"(,"retracted":true})") && !record.header("edgelog.again").empty())
+    if (text::is_retraction(record.value()) && !record.header(text::again_header).empty())
       retracted_at[identity_of_result(record)] = record.offset;
   }));
   retracted_at.erase("");

@@ -260,7 +260,9 @@ Status Import::Run::find_imported(Cluster& cluster, const std::vector<const Run*
   TRY(check_repeats(all, before));
   if (replacing_id.empty()) TRY(count_overlap());
   TRY(plan_total(cluster, all, before));
-  return check_erasures();
+  TRY(check_erasures());
+  if (counts.wanted() == 0 || options.anyway || !replacing_id.empty()) return Ok{};
+  return check_keeps_events(target, options.topic, io::wall_now().value() - found.period.first_ms);
 }
 
 Status Import::Run::plan_total(Cluster& cluster, const Imports& all, const std::vector<const Run*>& before) {

@@ -6,7 +6,7 @@
 
 #include "common/io/loop.h"
 #include "common/text/history.h"
-#include "common/text/relayed.h"
+#include "common/text/results.h"
 #include "lake/rows/fixed_columns.h"
 #include "ops/erase/finder.h"
 

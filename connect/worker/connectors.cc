@@ -237,6 +237,7 @@ Connectors make_connectors(const ConnectConfig& config, http::Readiness& readine
         sink.webhook.empty() ? sink.database.url : server_of(sink.webhook),
         [kafka, sink](Report& report, const std::atomic<bool>& stop) { return run_sink(kafka, sink, report, stop); },
         readiness));
+    connectors.back()->keeps_imports = !sink.latest && (sink.webhook.empty() || sink.format != "json");
   }
   for (const SourceConfig& source : config.sources)
     connectors.push_back(std::make_unique<Connector>(

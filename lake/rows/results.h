@@ -20,7 +20,7 @@ struct QueryResult {
   bool replaces = false;     // It is the first row of its key and window, or their retraction.
   bool retracted = false;    // This and the next are only for a window.
   bool preliminary = false;  // The window is still open, and the query will write the result again.
-  bool relayed = false;      // See common/text/relayed.h.
+  bool relayed = false;      // See common/text/results.h.
 };
 
 // Returns nothing for a record that does not say that a query wrote it.

@@ -9,7 +9,7 @@
 #include "common/json/writer.h"
 #include "common/text/base64.h"
 #include "common/text/event_columns.h"
-#include "common/text/relayed.h"
+#include "common/text/results.h"
 #include "common/text/uncertain_time.h"
 #include "lake/requests/exact_numbers.h"
 #include "lake/rows/fixed_columns.h"

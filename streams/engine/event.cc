@@ -10,7 +10,6 @@
 #include "common/text/iso8601.h"
 #include "common/text/numbers.h"
 #include "common/text/uncertain_time.h"
-#include "streams/engine/relay.h"
 #include "streams/query/decoder.h"
 #include "streams/query/output.h"
 #include "streams/query/site_clocks.h"
@@ -56,6 +55,12 @@ void EventHeaders::note(std::string_view name, std::string_view value) {
   if (name == again_header) again = value;
 }
 
+std::string_view EventHeaders::of_result(std::string_view name) const {
+  if (name == task_header) return task;
+  if (name == row_header) return row;
+  return name == source_header ? source : std::string_view();
+}
+
 bool Event::may_need_headers(const Query& query) const {
   static_assert(source_timestamp_step == text::import_timestamp_step);
   return query.reads_time_headers() || !query.windows || timestamp % source_timestamp_step == 0 || looks_like_result();
@@ -73,8 +78,7 @@ void Event::use_headers(const Query& query, const EventHeaders& headers) {
     use_time_headers(import.empty() ? query.time_source : TimeSource::event, times, !headers.uncertain.empty());
   }
   if (!import.empty()) return;
-  if (!headers.task.empty() && looks_like_result()) use_result_headers(headers.task, headers.row);
-  if (!revision && has_round_timestamp && !headers.source.empty()) use_source_header(query, headers.source);
+  use_result_headers(query, headers);
   use_time_field(query);
 }
 
@@ -92,22 +96,20 @@ void Event::use_time_headers(TimeSource wanted, const text::TimeHeaders& headers
 
 bool Event::looks_like_result() const { return value && value->starts_with(window_member); }
 
-void Event::use_result_headers(std::string_view task, std::string_view row) {
-  const auto window = task.empty() || !value ? std::nullopt : window_of(*value);
-  if (!window) return;
-  time = std::max<Millis>(*window, 0);
-  revision = {fnv1a(task) << 1U | 1U, text::to_number<std::uint32_t>(row).value_or(0), is_retraction(*value)};
-}
-
-// A source that takes its time or its groups from a field cannot follow a retraction, which has none.
-void Event::use_source_header(const Query& query, std::string_view header) {
-  const auto relayed = value ? read_source_header(header) : std::nullopt;
+// A source that takes its time or its groups from a field cannot follow a relayed retraction, which has none.
+void Event::use_result_headers(const Query& query, const EventHeaders& headers) {
+  if (!value || (headers.task.empty() && headers.source.empty())) return;
+  const auto result = text::read_result(*value, [&](std::string_view name) { return headers.of_result(name); });
+  if (!result) return;
   const auto needs_fields = [&](const Source& each) {
     return each.first_of_topic == source && (each.by || !each.time.name.empty());
   };
-  if (!relayed || std::ranges::any_of(query.sources, needs_fields)) return;
-  time = relayed->time;
-  revision = {relayed->source, relayed->row, is_retraction(*value), relayed->replaces > 0};
+  if (result->relayed && std::ranges::any_of(query.sources, needs_fields)) return;
+  const std::uint64_t writer =
+      result->relayed ? text::number_in<std::uint64_t>(result->query) : fnv1a(result->query) << 1U | 1U;
+  if (writer == 0) return;
+  time = std::max<Millis>(result->window_ms, 0);
+  revision = {writer, result->row, result->retracted, result->replaces > 0};
 }
 
 // A retraction has no fields, so the result of a window keeps the window's time.

@@ -125,13 +125,9 @@ Status UndoneList::read_if_grown(rd_kafka_t* asker, const std::atomic<bool>& sto
   const Place place{name, 0};
   const auto ends = TAKE(rdkafka::list_offsets(asker, {place}, RD_KAFKA_OFFSET_END, undone_wait_ms));
   if (ends.at(place) == position()) return Ok{};
-  const auto note = [this](const Record& record) -> Status {
-    take(record);
-    return Ok{};
-  };
-  Status read = topic_.read_on(note, stop);
-  topic_.disconnect();
-  return read;
+  const auto reader = TAKE(open_reader(kafka_, query_));
+  Status read = topic_.read_on(*reader, [this](const Record& record) { take(record); }, stop);
+  return read || read.error().code != Code::denied ? read : Ok{};
 }
 
 Status UndoneList::read_on(rd_kafka_t* asker, const std::atomic<bool>& stop) {
