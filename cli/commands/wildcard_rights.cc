@@ -31,17 +31,18 @@ Result<bool> is_output_of_query(Cluster& cluster, const Rights& rights, const st
   return outputs.contains(topic);
 }
 
-Status shut_out_of_commands(Call& call, const std::string& topic, const Rights& after, UserChange& change) {
-  const auto is_needed = TAKE(is_output_of_query(call.cluster(), after, topic));
+Status shut_out_of_commands(Cluster& cluster, const std::string& topic, const Rights& after,
+                            applying::LoginEffects& effects) {
+  UserChange& change = effects.change;
+  const auto is_needed = TAKE(effects.request.names_outputs ? false : is_output_of_query(cluster, after, topic));
   if (is_needed) {
     if (change.removed.erase(command_right(topic)) == 0) change.added.insert(command_right(topic));
     return Ok{};
   }
   if (writes_by_wildcard(change.before.rights, topic) && !is_login_of_program(after))
-    TRY(
-        call.confirmed(fmt::format("{0} can then no longer send commands to {1}, which it reaches only by a wildcard. "
+    effects.risks.push_back(fmt::format("{0} can then no longer send commands to {1}, which it reaches only by a wildcard. "
                                    "If it must, add {1} to its topics by name.",
-                                   call.words[0], topic)));
+                                   effects.request.name, topic));
   change.added.insert(command_denial(topic));
   return Ok{};
 }
@@ -67,13 +68,15 @@ void protect_own_topics(const Rights& wanted, const Rights& after, UserChange& c
   }
 }
 
-Status protect_command_topics(Call& call, const Rights& wanted, const Rights& after, UserChange& change) {
+Status protect_command_topics(Cluster& cluster, const Rights& after, applying::LoginEffects& effects) {
+  const Rights& wanted = effects.request.rights;
+  UserChange& change = effects.change;
   if (!writes_any_topic(after)) return Ok{};
-  const auto topics = TAKE(command_topics(call.cluster()));
+  const auto topics = TAKE(command_topics(cluster));
   for (const std::string& topic : topics) {
     if (!after.contains(command_denial(topic))) {
       if (reaches_by_wildcard(wanted, topic) && reaches_by_wildcard(after, topic))
-        TRY(shut_out_of_commands(call, topic, after, change));
+        TRY(shut_out_of_commands(cluster, topic, after, effects));
     } else if (is_administrator(wanted) || wanted.contains(command_right(topic)) ||
                (reaches_by_wildcard(change.before.rights, topic) && !reaches_by_wildcard(after, topic))) {
       change.removed.insert(command_denial(topic));

@@ -9,7 +9,9 @@
 #include "cli/pipeline/layout.h"
 #include "cli/pipeline/programs.h"
 #include "common/io/files.h"
+#include "common/json/object.h"
 #include "common/text/lines.h"
+#include "common/text/strings.h"
 #include "ops/model/building.h"
 #include "streams/query/calendars.h"
 
@@ -104,17 +106,27 @@ Status add_connectors(const std::vector<std::string>& paths, Folder& folder) {
   return Ok{};
 }
 
+Result<std::string> ask_worker(const Folder& folder, const std::vector<std::string>& command) {
+  auto ended = TAKE(run_program(command, ""));
+  if (ended.code != 0) return wrong_folder(folder.path + ": correct the mistake above; nothing was changed");
+  return std::move(ended.output);
+}
+
+Status read_select_facts(Folder& folder) {
+  const auto printed = TAKE(ask_worker(folder, {"edgelog-streams", "chain", folder.path + "/queries"}));
+  for (const auto& [name, query] : folder.jobs.queries) folder.selects.try_emplace(name);
+  for (const std::string& line : text::split(printed, '\n'))
+    if (const auto facts = json::Object::parse(line))
+      folder.selects[facts->text("query")] = {facts->is_true("uses_previous"), facts->text("refusal_if_new")};
+  return Ok{};
+}
+
 // Only the workers' programs know all of SQL and of the connectors' keys.
-Status check_with_workers(const Folder& folder, const Layout& layout, const std::string& connections) {
-  std::vector<std::vector<std::string>> commands;
-  if (!folder.jobs.queries.empty()) commands.push_back({"edgelog-streams", "chain", folder.path + "/queries", ""});
-  if (folder.definition.files.contains(pipeline::connect_file))
-    for (const std::string& path : layout.connectors)
-      commands.push_back({"edgelog-connect", "check", fmt::format("{}/{}", folder.path, path), connections});
-  for (const std::vector<std::string>& command : commands) {
-    const auto ended = TAKE(run_program(command, ""));
-    if (ended.code != 0) return wrong_folder(folder.path + ": correct the mistake above; nothing was changed");
-  }
+Status check_with_workers(const Layout& layout, const std::string& connections, Folder& folder) {
+  if (!folder.jobs.queries.empty()) TRY(read_select_facts(folder));
+  if (!folder.definition.files.contains(pipeline::connect_file)) return Ok{};
+  for (const std::string& path : layout.connectors)
+    TRY(ask_worker(folder, {"edgelog-connect", "check", fmt::format("{}/{}", folder.path, path), connections}));
   return Ok{};
 }
 
@@ -212,7 +224,7 @@ Result<Folder> read_folder(const FolderOptions& options, const Hooks& hooks) {
   for (const auto& [name, entry] : folder.topics) folder.definition.topics.insert(name);
   TRY(check_definition_fits(folder));
   TRY(read_fleet(options, folder));
-  TRY(check_with_workers(folder, layout, options.connections));
+  TRY(check_with_workers(layout, options.connections, folder));
   return folder;
 }
 

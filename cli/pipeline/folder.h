@@ -19,6 +19,8 @@ inline constexpr const char *stated_folder = "folder", *stated_sites = "sites";
 inline constexpr const char *stated_topic = "topic ", *stated_retention = "retention ",
                             *stated_partitions = "partitions ";
 
+inline constexpr std::int64_t default_partitions = 3;  // as for the topics that a gateway creates
+
 struct TopicEntry {
   std::optional<std::int64_t> retention_ms, partitions;  // A retention of 0 is unlimited.
 };
@@ -42,10 +44,17 @@ struct Jobs {
   Status check_zone(const streams::Query& query, const std::set<std::string>& zones) const;
 };
 
+// What `edgelog-streams` has found in a query's SELECT.
+struct SelectFacts {
+  bool uses_previous = false;
+  std::string refusal_if_new;  // Empty: a worker would start it.
+};
+
 struct Folder {
   std::string path;
   pipeline::Definition definition = {};  // without serial, author and what earlier versions had
   Jobs jobs = {};
+  std::map<std::string, SelectFacts> selects = {};  // of each query
   std::map<std::string, TopicEntry> topics = {};
   Logins logins = {};
   std::vector<DeviceRule> rules = {};

@@ -230,6 +230,9 @@ Result<TestOutcome> run_case(const Folder& folder, const std::string& name, bool
 }  // namespace
 
 Result<std::vector<TestOutcome>> run_tests(const Folder& folder, bool updates) {
+  // Only an installation knows which queries have run, so each counts as new.
+  for (const auto& [name, select] : folder.selects)
+    if (!select.refusal_if_new.empty()) return Error{Code::invalid, select.refusal_if_new};
   const std::vector<std::string> cases = names_in(folder.path + "/tests", "");
   if (cases.empty())
     return Error{Code::invalid, fmt::format("there is no test; put sample messages into {}/tests/NAME/messages.txt, as "

@@ -9,6 +9,7 @@
 #include "common/io/loop.h"
 #include "common/text/iso8601.h"
 #include "streams/kafka/group_checkpoints.h"
+#include "streams/query/admission.h"
 
 namespace edgelog::streams {
 namespace {
@@ -113,31 +114,17 @@ Status Edits::check() const {
 }
 
 Status Edits::check_windows(const Writer& own) const {
-  if (has_other_time_)
-    return Error{
-        Code::invalid,
-        fmt::format(
-            "{}: the query has run with another `time`, so records would move to other windows and count twice beside "
-            "its results in topic {}; change `time` back, or give the query a new name and a new topic in `to`",
-            query_.path, query_.to)};
   std::string earlier = own.grid;
   if (earlier.empty() && !has_moved_) earlier = earlier_grid_;
   if (earlier.empty() && own.has_windows != static_cast<bool>(query_.windows))
     earlier = own.has_windows ? "others" : "none";
   if (earlier.empty() && query_.windows && query_.windows.pane_of(own.newest) != own.newest) earlier = "others";
-  if (earlier.empty() || earlier == query_.grid) return Ok{};
-  return Error{Code::invalid,
-               fmt::format("{}: the query's windows were {} and are now {}, so it would count records twice beside its "
-                           "results in topic {}; change `window`, `every` and `zone` back, or give the query a new "
-                           "name and a new topic in `to`",
-                           query_.path, earlier, query_.grid, query_.to)};
+  return check_same_windows(query_, {earlier, own.has_windows, has_other_time_});
 }
 
 bool Edits::starts_after(const Writer& writer) const {
-  const Millis start = query_.start_latest ? io::wall_now().value() : query_.start;
-  if (start == no_time || has_history_) return false;
-  if (!query_.windows) return !writer.has_windows && start > writer.newest;
-  return (writer.grid.empty() || writer.grid == query_.grid) && query_.windows.first_containing(start) > writer.newest;
+  const auto first = first_own_result(query_, {writer.grid, writer.has_windows}, io::wall_now().value());
+  return !has_history_ && first && *first > writer.newest;
 }
 
 // Different queries may share a topic. One that is gone and read the same input was most likely this one.
@@ -148,12 +135,11 @@ Status Edits::check_predecessor(const std::string& name, const Writer& writer) c
   const auto checkpoints = TAKE(GroupReader(task_.environment.kafka).read(offsets_group(name)));
   if (!checkpoints.empty() && !reads_any(query_, checkpoints)) return Ok{};
   const Millis next = query_.windows ? query_.windows.end_of(query_.windows.pane_of(writer.newest)) : writer.newest + 1;
-  return Error{Code::invalid,
-               fmt::format("{0}: topic {1} has results of the query {2}, and under a new name they would all count "
-                           "twice; name the file {2}.toml again, give it a new topic in `to`, or continue after them "
-                           "with start = \"{3}\"; once it runs from there, run `edgelog group delete {4}`, or queries "
-                           "that read {1} keep waiting for {2}",
-                           query_.path, query_.to, name, text::format_iso8601(WallMillis{next}), offsets_group(name))};
+  return repeats_predecessor(
+      query_, name,
+      fmt::format("continue after them with start = \"{}\"; once it runs from there, run `edgelog group delete {}`, or "
+                  "queries that read {} keep waiting for {}",
+                  text::format_iso8601(WallMillis{next}), offsets_group(name), query_.to, name));
 }
 
 // A late record may have arrived after the earlier name stopped, and before the first record from `start` on.

@@ -6,7 +6,6 @@
 
 #include "common/base/log.h"
 #include "common/io/loop.h"
-#include "common/rdkafka/topics.h"
 #include "common/rdkafka/transactions.h"
 #include "common/text/history.h"
 #include "common/text/iso8601.h"
@@ -73,7 +72,7 @@ class Resumption {
  private:
   Status read_results(const std::atomic<bool>& stop) {
     auto places = TAKE(reader_.partitions(query_.to));
-    if (select_.uses_previous()) TRY(check_results_last());
+    if (select_.uses_previous()) TRY(check_result_topic());
     if (select_.uses_previous() && task_.partition) {
       if (std::ssize(places) < task_.topic_partitions)
         return Error{Code::invalid,
@@ -85,14 +84,9 @@ class Resumption {
     return scan.finish([&](const Record& record) { return take_result(record); }, stop);
   }
 
-  Status check_results_last() {
-    auto settings = rdkafka::topic_settings(reader_.handle(), query_.to, task_.environment.kafka.request_ms);
-    if (settings && (*settings)["cleanup.policy"].find("delete") != std::string::npos &&
-        (*settings)["retention.ms"] != "-1")
-      return Error{Code::invalid, fmt::format("{}: to: retention of topic {} deletes results that previous() needs "
-                                              "after a restart; set its cleanup.policy to compact",
-                                              query_.path, query_.to)};
-    return Ok{};
+  Status check_result_topic() {
+    const auto policy = retention_policy(reader_, query_.to, task_.environment.kafka);
+    return policy ? check_results_last(query_, *policy) : Ok{};
   }
 
   Status take_result(const Record& record) {
@@ -145,11 +139,8 @@ class Resumption {
       return start_at(no_time);
     }
     if (reads_other_topics)
-      return Error{Code::invalid,
-                   fmt::format("{}: topic {} has results that this query computed from other input topics, so the same "
-                               "events could count twice; set start = \"{}\" to continue after the newest result, or "
-                               "give the query a new name and a new topic in `to`",
-                               query_.path, query_.to, text::format_iso8601(WallMillis{next}))};
+      return repeats_other_inputs(query_, fmt::format("set start = \"{}\" to continue after the newest result",
+                                                      text::format_iso8601(WallMillis{next})));
     return Error{Code::invalid,
                  fmt::format("{}: topic {} has results of this query, but its offsets have expired or were deleted, "
                              "so it could repeat or skip records; set start = \"{}\" to continue after the newest "
@@ -205,12 +196,8 @@ class Resumption {
       const auto found = stored.find(place);
       auto checkpoint = TAKE(found == stored.end() ? Checkpoint::starting_at(first_.at(place))
                                                    : read_for_resuming(found->second.offset, found->second.metadata));
-      // Tasks of the two kinds neither fence each other nor correct each other's results.
-      if (found != stored.end() && !found->second.metadata.empty() && (checkpoint.split != 0) != query_.split)
-        return Error{Code::invalid,
-                     fmt::format("{}: the query has run with split = {}, and a change could repeat results; change it "
-                                 "back, or give the query a new name and a new result topic",
-                                 query_.path, !query_.split)};
+      if (found != stored.end() && !found->second.metadata.empty())
+        TRY(check_same_split(query_, checkpoint.split != 0));
       if (found != stored.end() && found->second.metadata.empty()) TRY(keep_windows_whole(place, checkpoint));
       checkpoints_.push_back(std::move(checkpoint));
     }

@@ -7,6 +7,7 @@
 #include "common/io/loop.h"
 #include "common/worker/wait.h"
 #include "streams/runtime/keeper.h"
+#include "streams/query/admission.h"
 
 namespace edgelog::streams {
 namespace {
@@ -111,9 +112,9 @@ Status QueryJob::follow(KafkaReader& member, const std::atomic<bool>& stop) {
 // Stops the tasks if partitions were added; they start again with all of them.
 Status QueryJob::look_at_topics(KafkaReader& reader) {
   const auto inputs = TAKE(input_partitions(reader, query_));
-  for (const Source& source : query_.sources)
-    if (query_.split && count_partitions(inputs, source) != count_partitions(inputs, query_.sources.front()))
-      return Error{Code::invalid, query_.path + ": split = true needs input topics with equal numbers of partitions"};
+  std::map<std::string, std::int64_t> partitions;
+  for (const Source& source : query_.sources) partitions[source.topic] = count_partitions(inputs, source);
+  TRY(check_inputs_align(query_, partitions));
   std::size_t table_partitions = 0;
   for (const TableSpec& table : query_.tables) {
     const auto places = table.topic.empty() ? std::vector<Place>() : reader.partitions(table.topic);

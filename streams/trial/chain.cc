@@ -135,9 +135,21 @@ Result<bool> meets_expectations(const std::string& directory, Topics& topics) {
   return meets;
 }
 
+// What only the SELECT tells, and a plan needs to judge the query.
+Result<bool> describe_queries(const std::list<Query>& queries) {
+  for (const Query& query : queries) {
+    const auto select = TAKE(open_select(query, "", chain_stop));
+    const Status as_new = select->check_as_new();
+    fmt::print("{{\"query\":{},\"uses_previous\":{},\"refusal_if_new\":{}}}\n", json::quoted(query.name),
+               select->uses_previous(), json::quoted(as_new ? "" : as_new.error().what));
+  }
+  return true;
+}
+
 Result<bool> chain(int argc, const char* const* argv) {
-  if (argc < 3 || argc > 4) return Error{Code::invalid, "expected: edgelog-streams chain QUERIES ZONE [EXPECTED]"};
-  auto queries = TAKE(checked_queries(argv[1], argv[2]));
+  if (argc < 2 || argc > 4) return Error{Code::invalid, "expected: edgelog-streams chain QUERIES [ZONE [EXPECTED]]"};
+  auto queries = TAKE(checked_queries(argv[1], argc > 2 ? argv[2] : ""));
+  if (argc == 2) return describe_queries(queries);
   auto topics = TAKE(read_topics());
   TRY(run_chain(std::move(queries), topics));
   for (const auto& [topic, records] : topics)

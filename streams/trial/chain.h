@@ -1,8 +1,9 @@
 #pragma once
-// `edgelog-streams chain QUERIES ZONE [EXPECTED]`, which `edgelog test`, `plan` and `apply` run. It checks the
+// `edgelog-streams chain QUERIES [ZONE [EXPECTED]]`, which `edgelog test`, `plan` and `apply` run. It checks the
 // queries below a directory, and runs them over the records of standard input, each after those whose results it reads.
 // It prints every record and result as {"topic":...,"query":...,"row":...}, and compares those of each TOPIC.jsonl in
 // the directory EXPECTED.
+// Without ZONE, it only prints {"query":...,"uses_previous":...,"refusal_if_new":...} for each query.
 // ZONE, which may be empty, is that of the sites, for days in a query that names none.
 
 namespace edgelog::streams {

@@ -64,6 +64,7 @@ class Folder(harness.TestCase):
             ('connect.toml', 'every', 'evry', 'evry'),
             ('queries/room-climate.toml', 'r.tenant', 'r.nonsense', 'nonsense'),
             ('queries/room-climate.toml', 'topic = "rooms"', 'file = "../building.sql"', 'a file beside the query'),
+            ('queries/room-climate.toml', 'count(*)', 'count(*) / 2', 'divides whole numbers'),
             ('topics.toml', '"30d"', '"30"', 'topics.toml:2'),
             ('rules.toml', 'above = 30', 'above = "hot"', 'rules.toml:2: above'),
             ('logins.toml', '[ci]', '[gateway-1]', "setup's logins"),
