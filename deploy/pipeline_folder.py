@@ -108,7 +108,11 @@ def keys_of_site(table: dict[str, Any]) -> dict[str, Any]:
 
 def further_input(bundle: Path, table: dict[str, Any]) -> dict[str, Any]:
     """One without a mapping changes an input of the real site's own file, for which the default mapping stands in."""
-    return {'name': table.get('name', ''), 'mapping': mapping_in(bundle, str(table.get('mapping', 'json'))), **keys_of_site(table)}
+    return {
+        'name': table.get('name', ''),
+        'mapping': mapping_in(bundle, str(table.get('mapping', 'json'))),
+        **keys_of_site(table),
+    }
 
 
 def bundle_of(folder: Path, agent: str) -> Bundle:

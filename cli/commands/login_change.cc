@@ -147,8 +147,8 @@ Status share_offers(Cluster& cluster, LoginEffects& effects) {
   if (others.empty()) return Ok{};
   std::vector<std::string> names;
   for (const auto& [name, change] : others) names.push_back(name);
-  effects.notes.push_back(fmt::format("ACLs on {} for {} let readers find lakes, and only lakes write there",
-                                      lakes_topic, joined(names)));
+  effects.notes.push_back(
+      fmt::format("ACLs on {} for {} let readers find lakes, and only lakes write there", lakes_topic, joined(names)));
   effects.of_others.merge(others);
   return Ok{};
 }

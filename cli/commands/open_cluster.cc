@@ -54,10 +54,11 @@ Result<std::string> risk_of_first_acls(Cluster& cluster, const Rights& wanted) {
         std::ranges::none_of(existing, [&](const Right& other) { return covers_resource(other, right); }))
       closed.insert(resource_text(right.resource) + ' ' + right.pattern());
   if (closed.empty()) return std::string();
-  return       fmt::format("This cluster may have {}=true; its brokers do not show that value. These would get their first "
-                  "ACL, which then LOCKS OUT every application that has none for them: {}. Give those applications "
-                  "their ACLs first, or name only topics that they do not use.",
-                  open_setting, joined({closed.begin(), closed.end()}));
+  return fmt::format(
+      "This cluster may have {}=true; its brokers do not show that value. These would get their first "
+      "ACL, which then LOCKS OUT every application that has none for them: {}. Give those applications "
+      "their ACLs first, or name only topics that they do not use.",
+      open_setting, joined({closed.begin(), closed.end()}));
 }
 
 }  // namespace edgelog::ops::cli

@@ -40,9 +40,10 @@ Status shut_out_of_commands(Cluster& cluster, const std::string& topic, const Ri
     return Ok{};
   }
   if (writes_by_wildcard(change.before.rights, topic) && !is_login_of_program(after))
-    effects.risks.push_back(fmt::format("{0} can then no longer send commands to {1}, which it reaches only by a wildcard. "
-                                   "If it must, add {1} to its topics by name.",
-                                   effects.request.name, topic));
+    effects.risks.push_back(
+        fmt::format("{0} can then no longer send commands to {1}, which it reaches only by a wildcard. "
+                    "If it must, add {1} to its topics by name.",
+                    effects.request.name, topic));
   change.added.insert(command_denial(topic));
   return Ok{};
 }

@@ -56,8 +56,8 @@ std::map<std::string, UserChange> missing_offer_rights(const std::map<std::strin
 
 }  // namespace
 
-Result<std::map<std::string, UserChange>> protect_offers(Cluster& cluster, const std::string& name, const Rights& wanted,
-                                                UserChange& change) {
+Result<std::map<std::string, UserChange>> protect_offers(Cluster& cluster, const std::string& name,
+                                                         const Rights& wanted, UserChange& change) {
   const auto is_our_broker = brokers_protect_trail(cluster);
   if (is_our_broker && *is_our_broker) return std::map<std::string, UserChange>();
   auto others = TAKE(read_users(cluster));

@@ -6,8 +6,8 @@
 #include "common/base/log.h"
 #include "common/io/loop.h"
 #include "common/worker/wait.h"
-#include "streams/runtime/keeper.h"
 #include "streams/query/admission.h"
+#include "streams/runtime/keeper.h"
 
 namespace edgelog::streams {
 namespace {
