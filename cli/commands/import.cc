@@ -65,7 +65,7 @@ Result<SettingChanges> ask_for_retention(const std::string& topic) {
 // Without --yes, the confirmation has shown that there is a terminal.
 Status create_import_topic(Call& call, const importing::Target& target) {
   SettingChanges settings;
-  if (target.lakes.empty() && call.has("yes")) settings = {{"retention.ms", "-1"}};
+  if (target.lakes.empty() && call.has("yes")) settings = SettingChanges{{"retention.ms", "-1"}};
   if (target.lakes.empty() && !call.has("yes")) settings = TAKE(ask_for_retention(call.text("topic")));
   const Status created = create_topic(call.cluster(), {call.text("topic"), -1, -1, settings});
   return created || created.error().code != Code::exists ? created : call.cluster().refresh();

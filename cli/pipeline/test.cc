@@ -8,6 +8,7 @@
 #include "cli/pipeline/programs.h"
 #include "cli/pipeline/sample_alarms.h"
 #include "common/io/files.h"
+#include "common/json/builder.h"
 #include "common/json/object.h"
 #include "common/text/lines.h"
 #include "common/text/strings.h"

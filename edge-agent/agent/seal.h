@@ -36,7 +36,7 @@ class Sealer {
   explicit Sealer(record::Codec codec = record::Codec::gzip, LoneEvents lone = LoneEvents::plain)
       : codec_(codec), lone_(lone) {}
 
-  void use(uplink::OriginForm form) { origin_form_ = form; }
+  void set_origin_form(uplink::OriginForm form) { origin_form_ = form; }
   // The batch of row.first to row.last; `parts` in order, without a hole in that range. Code::corrupt if they
   // do not have it.
   Result<Buffer> seal(const BatchRow& row, std::span<const RunPart> parts, const Marking& marking);

@@ -21,9 +21,9 @@ Millis latest_of(const std::vector<Windows>& zones, WindowTime ask, Millis time)
 
 }  // namespace
 
-Windows Windows::of_all(std::vector<Windows> zones) {
-  Windows all = zones.at(0);
-  if (zones.size() > 1) all.zones = std::make_shared<const std::vector<Windows>>(std::move(zones));
+Windows Windows::of_all(std::vector<Windows> of_each_zone) {
+  Windows all = of_each_zone.at(0);
+  if (of_each_zone.size() > 1) all.zones = std::make_shared<const std::vector<Windows>>(std::move(of_each_zone));
   return all;
 }
 

@@ -38,7 +38,7 @@ struct Windows {
   std::shared_ptr<const std::vector<Windows>> zones = {};  // null unless there are several
 
   // They have the same lengths.
-  static Windows of_all(std::vector<Windows> zones);
+  static Windows of_all(std::vector<Windows> of_each_zone);
 
   explicit operator bool() const { return size > 0; }
   // Also the last window that contains `time`.

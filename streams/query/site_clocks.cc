@@ -42,7 +42,8 @@ Status SiteClocks::give_to(Query& query, Start start) {
 }
 
 Status SiteClocks::set_up(Query& query) {
-  take_labels(TAKE(start_.read_labels(Duration{})));
+  auto labels = TAKE(start_.read_labels(Duration{}));
+  take_labels(std::move(labels));
   for (const auto& [site, zone] : start_.former) unsaved_[site];
   std::vector<Windows> grids;
   const std::set<std::string> names = wanted_zones();

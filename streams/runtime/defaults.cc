@@ -77,7 +77,7 @@ Result<MaybeEarlierRun> writer_of_days(const Assignment& task, GroupReader& grou
     const auto* const newest = newest_checkpoint(checkpoints);
     const std::string lengths = parts_of_grid(newest == nullptr ? "" : newest->second.grid).lengths;
     if (lengths.ends_with('d') || lengths.ends_with('w') || lengths.ends_with("mo"))
-      return MaybeEarlierRun({.grid = newest->second.grid, .zone = newest->second.zone});
+      return MaybeEarlierRun(EarlierRun{.grid = newest->second.grid, .zone = newest->second.zone});
   }
   return MaybeEarlierRun();
 }
@@ -98,7 +98,8 @@ Status give_each_site_its_zone(const Assignment& task, const MaybeEarlierRun& ea
                                const std::atomic<bool>& stop) {
   SiteClocks::Start start{task.environment.zone_labels, std::move(usual)};
   const bool goes_on = earlier && follows_sites(*earlier);
-  if (query.has_days()) (goes_on ? start.kept : start.former) = TAKE(read_kept_zones(task, stop));
+  ZoneLabels& stored = goes_on ? start.kept : start.former;
+  if (query.has_days()) stored = TAKE(read_kept_zones(task, stop));
   return SiteClocks::give_to(query, std::move(start));
 }
 

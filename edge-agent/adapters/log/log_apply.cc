@@ -105,7 +105,7 @@ Status LogApply::apply(const CommitWork& work, CommitDone& done) {
   work_ = &work;
   done_ = &done;
   if (work.origin_form) origin_form_.set(*work.origin_form);
-  sealer_.use(origin_form_.get());
+  sealer_.set_origin_form(origin_form_.get());
   next_run_ = 0;
   fresh_.clear();
   auto status = perform_all(work);
