@@ -234,7 +234,7 @@ def a_sink_that_is_killed_while_it_erases_finishes_later(world: Connectors, data
 
 
 def an_undone_import_leaves_the_table(world: Connectors, database: Database) -> None:
-    world.create('energy')
+    world.create('energy', **{'retention.ms': '-1'})
     world.produce('energy', [('ams/meter', {'n': 0})])
     world.worker(sink(database, 'energy', 'energy')).start()
     imports = []

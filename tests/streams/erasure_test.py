@@ -199,7 +199,7 @@ class Erasures(live.TestCase):
         file = self.folder / 'old.json'
         file.write_text(''.join(json.dumps({'time': at, 'device': 'old', 'card': 5}) + '\n' for at in DAYS))
         words = 'import', file, '--site', 'ams', '--topic', 't', '--yes'
-        self.edgelog(*words)
+        self.assertRegex(self.edgelog(*words).stderr, r'edgelog recompute bills --from \S+ --table TABLE=ams')
         eventually(found.sums, wanted | {('Cedar', at): 10 for at in DAYS})
         eventually(lambda: len(self.shown('doors')), 7)
         self.edgelog(*words, '--undo')
