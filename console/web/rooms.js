@@ -1,5 +1,5 @@
 // A building's temperatures as a table. The console decides what each is. Cold rooms stand first, and raise no alarm.
-import { alarming, alarmMark, deviceState, valueAge } from './devices.js';
+import { alarming, alarmMark, deviceState, valueAge } from './device_state.js';
 import { listDownload } from './sheet.js';
 import { ago, h, link, plural, section, status, table, tenths } from './ui.js';
 import { deviceTitle, isMinor, presentValues, shown } from './values.js';
@@ -31,6 +31,12 @@ export const beside = (d, temperature, field) =>
   (numbers(d, 'temperature_c').length === 1 ? d.values.find((v) => v.field === field) : undefined);
 
 export const byText = (a, b) => a.localeCompare(b, undefined, { numeric: true });
+
+// Pairs of a room and its items. As for the console, "lobby" is "Lobby".
+export const byRoom = (items, roomOf) =>
+  [...Map.groupBy(items, (one) => roomOf(one).toLowerCase()).values()]
+    .map((some) => [roomOf(some[0]), some])
+    .sort(([a], [b]) => !a - !b || byText(a, b));
 
 // The latest values that make one of the console's temperatures, each with its `device`.
 export const sensorsOf = ({ sensors }, devices) =>

@@ -67,8 +67,9 @@ std::string digest_title(const Digest& digest, const Audience& audience) {
 
 std::string unheard_part(const Digest& digest) {
   std::vector<std::string> lines;
-  for (const Digest::Unheard& device : digest.unheard)
-    if (lines.size() < Digest::names_max) lines.push_back(device.line);
+  lines.reserve(digest.unheard.size() + 1);
+  for (const Digest::Unheard& device : digest.unheard) lines.push_back(device.line);
+  if (digest.unheard_later > 0) lines.push_back(count_text(digest.unheard_later) + " more follow in the next digests");
   return digest_part("Unused or dead, and listed only this once", std::ssize(digest.unheard), lines);
 }
 
