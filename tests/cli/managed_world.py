@@ -55,7 +55,7 @@ class Site:
         self.configure(inputs)
         code = world.server.run('invite', name, '--code-only')
         done = world.call('edgelog-agent', 'enrol', code, '--config', self.config, *(['--managed'] if managed else []))
-        assert done.returncode == 0, done.stderr
+        assert done.returncode == 0, f'exit code {done.returncode}: {done.stderr}'
         self.process = Process(name, [world.bin / 'edgelog-agent', '--config', self.config], world.folder / f'{name}.log')
         world.addCleanup(self.process.stop)
 

@@ -55,15 +55,16 @@ struct Answered {
 };
 using Event = std::variant<MqttMessage, Answered, Accepted, Subscribed, Broken, NotAccepted>;
 
-// OpenSSL begins by itself when TLS is first used; Paho would bring all of it up at start, some megabytes.
-void leave_openssl_alone() {
-  static const bool once = [] {
+// With its last client, Paho frees what its threads still use, and the process may crash (paho.mqtt.c issues 1763
+// and 1764). So one client, which never connects, stays until the process ends.
+void start_paho() {
+  [[maybe_unused]] static const ::mqtt::async_client* const lasting = [] {
     MQTTAsync_init_options options = MQTTAsync_init_options_initializer;
+    // OpenSSL begins by itself when TLS is first used; Paho would bring all of it up at start, some megabytes.
     options.do_openssl_init = 0;
     MQTTAsync_global_init(&options);
-    return true;
+    return new ::mqtt::async_client("tcp://localhost", "unused");
   }();
-  static_cast<void>(once);
 }
 
 void* as_context(std::uint64_t number) {
@@ -486,7 +487,6 @@ struct MqttClient::State : std::enable_shared_from_this<MqttClient::State> {
     }
   }
 
-  // A former client goes after the new one is made: Paho stops its threads with its last client, and waits for them.
   void make_paho() {
     const ::mqtt::create_options create = [] {
       ::mqtt::create_options made(MQTTVERSION_5);
@@ -494,7 +494,7 @@ struct MqttClient::State : std::enable_shared_from_this<MqttClient::State> {
       made.set_max_buffered_messages(receive_maximum_default);  // it counts while connected too; the window is ours
       return made;
     }();
-    leave_openssl_alone();
+    start_paho();
     paho = std::make_unique<::mqtt::async_client>(paho_address(), options.client_id, create);
     paho->set_message_callback([this](const ::mqtt::const_message_ptr& message) { put(from_paho(*message)); });
     paho->set_connection_lost_handler([this](const std::string&) { lost(""); });

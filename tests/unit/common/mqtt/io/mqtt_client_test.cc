@@ -8,6 +8,7 @@
 #include <sys/socket.h>
 #include <unistd.h>
 
+#include <filesystem>
 #include <map>
 #include <set>
 #include <string>
@@ -144,6 +145,20 @@ TEST_F(PahoClientTest, AClientInAHurryDoesNotWaitForItsTurn) {
   run();
   EXPECT_EQ(sessions, 2);
   EXPECT_GT(client->crowded_until(), Instant{});
+}
+
+// They end only when Paho frees its own state, which they may then still use.
+TEST_F(PahoClientTest, PahosThreadsOutliveOurLastClient) {
+  Mosquitto server;
+  MqttHandlers handlers;
+  handlers.connected = [&] { loop_.stop(); };
+  auto client = std::make_unique<MqttClient>(loop_, options_for(server, "one"), handlers);
+  client->start();
+  run();
+  const auto threads = [] { return std::ranges::distance(std::filesystem::directory_iterator("/proc/self/task")); };
+  const auto before = threads();
+  client.reset();
+  EXPECT_EQ(threads(), before);
 }
 
 // EDGELOG_RECONNECTS=10000 makes a longer run. Under a sanitizer, whose heap mallinfo2() does not see, its own check of
