@@ -47,7 +47,7 @@ constexpr RecordedCommand recorded_commands[] = {{"agent invite", "invite", Reco
                                                  {"group seek", "seek", RecordedWords::group},
                                                  {"apply", "order", RecordedWords::left_out},
                                                  {"recompute", "recompute", RecordedWords::query},
- {"erase", "erase", RecordedWords::topics}};
+                                                 {"erase", "erase", RecordedWords::topics}};
 
 const RecordedCommand* find_recorded(const Command& command) {
   const auto found = std::ranges::find(recorded_commands, command.name, &RecordedCommand::name);

@@ -86,7 +86,8 @@ std::vector<std::string> keeping_sinks_in(std::string_view announcement, const s
 Status read_sinks(Cluster& cluster, const std::string& topic, Target& target) {
   std::map<std::string, std::vector<std::string>> by_worker;
   const Reader::Visit visit = [&](const EventView& record) {
-    if (record.key().starts_with("connect/")) by_worker[std::string(record.key())] = keeping_sinks_in(record.value(), topic);
+    if (record.key().starts_with("connect/"))
+      by_worker[std::string(record.key())] = keeping_sinks_in(record.value(), topic);
     return true;
   };
   Follower follower(cluster, workers_topic);

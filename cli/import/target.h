@@ -10,9 +10,9 @@ struct Target {
   std::int64_t retention_ms = -1, retention_bytes = -1;  // -1: unlimited
   std::int64_t message_bytes_max = 1'000'000;
   std::vector<std::string> queries = {}, other_groups = {};
-  std::vector<std::string> joining_queries = {};  // Those of them that have windows and lookup tables.
+  std::vector<std::string> joining_queries = {};    // Those of them that have windows and lookup tables.
   std::vector<std::string> lakes = {}, sinks = {};  // that keep the topic
-  std::vector<lake::Request> erasures = {};  // of `edgelog lake erase`
+  std::vector<lake::Request> erasures = {};         // of `edgelog lake erase`
 };
 
 // Fails, with the remedy, if history in this topic would be lost or taken for news. The cluster knows all topics.

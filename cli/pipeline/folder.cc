@@ -118,7 +118,8 @@ Status read_select_facts(Folder& folder) {
   for (const auto& [name, query] : folder.jobs.queries) folder.selects.try_emplace(name);
   for (const std::string& line : text::split(printed, '\n'))
     if (const auto facts = json::Object::parse(line))
-      folder.selects[facts->text("query")] = {facts->is_true("uses_previous"), facts->is_true("keeps_to_sites"), facts->text("refusal_if_new")};
+      folder.selects[facts->text("query")] = {facts->is_true("uses_previous"), facts->is_true("keeps_to_sites"),
+                                              facts->text("refusal_if_new")};
   return Ok{};
 }
 
@@ -182,9 +183,11 @@ Status check_zone(const Folder& folder, const streams::Query& query, const std::
   };
   const auto gives_days = [&](const auto& entry) {
     const streams::Query& writer = entry.second;
-    return query.has_days() && writer.has_days() && !follows_sites(writer) && std::ranges::contains(query.topics(), writer.to);
+    return query.has_days() && writer.has_days() && !follows_sites(writer) &&
+           std::ranges::contains(query.topics(), writer.to);
   };
-  if (!query.lacks_zone() || follows_sites(query) || zones.size() < 2 || std::ranges::any_of(folder.jobs.queries, gives_days))
+  if (!query.lacks_zone() || follows_sites(query) || zones.size() < 2 ||
+      std::ranges::any_of(folder.jobs.queries, gives_days))
     return Ok{};
   return wrong_folder(streams::lacks_common_zone(query, zones).what);
 }

@@ -145,7 +145,8 @@ Status check_queries(const Planning& planning, const JobHistory& history, const 
     // A query that has run keeps its divisions and its zone.
     if (const std::string& refusal = planning.folder.selects.at(job.query->name).refusal_if_new; !refusal.empty())
       plan.obstacles.push_back(refusal);
-    if (const Status zoned = check_zone(planning.folder, *job.query, zones); !zoned) plan.obstacles.push_back(zoned.error().what);
+    if (const Status zoned = check_zone(planning.folder, *job.query, zones); !zoned)
+      plan.obstacles.push_back(zoned.error().what);
   }
   check_removed_queries(history, jobs, plan);
   return Ok{};

@@ -208,7 +208,8 @@ Result<std::string> zone_lines_of(const Folder& folder) {
     std::set<std::string> own;
     add_zone(site.row.labels, own);
     for (const std::string& zone : own)
-      lines += json::Builder().text("topic", fleet::sites_topic).text("key", site.row.agent).text("zone", zone).json() + '\n';
+      lines += json::Builder().text("topic", fleet::sites_topic).text("key", site.row.agent).text("zone", zone).json() +
+               '\n';
     zones.merge(own);
   }
   for (const auto& [name, query] : folder.jobs.queries) TRY(check_zone(folder, query, zones));

@@ -62,7 +62,8 @@ Status Follower::fetch(KafkaReader& reader, Positions until, const Take& take, c
     reader.poll(1'000, 4 << 20, milliseconds(100), records);
     if (records.empty() && is_topic_denial(reader.problem())) return Error{Code::denied, reader.problem()};
     if (reader.generation() != generation || io::boottime_now() - heard > stall_max_)
-      return Error{Code::timeout, fmt::format("the records of topic {} cannot be fetched. {}", topic_, reader.problem())};
+      return Error{Code::timeout,
+                   fmt::format("the records of topic {} cannot be fetched. {}", topic_, reader.problem())};
     for (const Record& record : records) TRY(pass_on(reader, record, until, take));
     if (!records.empty()) heard = io::boottime_now();
     std::erase_if(until, [&](const auto& end) {

@@ -19,8 +19,8 @@ class Follower {
   Follower(std::string topic, Duration stall_max, std::function<void()> forget)
       : topic_(std::move(topic)), stall_max_(stall_max), forget_(std::move(forget)) {}
 
-  // Reads to the end that the topic has at the call. After an error, the next call continues. `reader` has no group, and
-  // serves nobody else meanwhile. Code::denied: the login may not read the topic.
+  // Reads to the end that the topic has at the call. After an error, the next call continues. `reader` has no group,
+  // and serves nobody else meanwhile. Code::denied: the login may not read the topic.
   Status read_on(KafkaReader& reader, const Take& take, const std::atomic<bool>& stop);
   void start_again() { cursor_ = {}; }
   bool has_topic() const { return cursor_.has_topic(); }

@@ -128,7 +128,8 @@ Status Survey::note_reports() {
 
 Status Survey::note_claims() {
   TRY(note_reports());
-  TRY(catch_up(heartbeats_, [&](std::string_view key, const rdkafka::Record& record) { fleet_.take(key, record.value); }));
+  TRY(catch_up(heartbeats_,
+               [&](std::string_view key, const rdkafka::Record& record) { fleet_.take(key, record.value); }));
   TRY(note_reports());  // Now it has each period that those heartbeats rely on.
   TRY(note_gaps());
   if (unproved_.size() == Currency::rounds_max) unproved_.pop_back();

@@ -39,7 +39,8 @@ Event asked_event(const Query& query, std::size_t source, const ops::EventView& 
   if (view.record.value) event.value = view.value();
   EventHeaders known;
   record::HeaderReader headers(view.record);
-  for (record::HeaderView header; headers.next(header);) known.note(header.key, as_text(header.value.value_or(Bytes{})));
+  for (record::HeaderView header; headers.next(header);)
+    known.note(header.key, as_text(header.value.value_or(Bytes{})));
   event.use_time_headers(query.time_source, known.times, !known.uncertain.empty());
   event.use_result_headers(query, known);
   return event;

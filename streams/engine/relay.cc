@@ -20,7 +20,12 @@ std::optional<Output> read_source_header(std::string_view header) {
   const auto relayed = text::read_relayed_result("", header);
   const auto source = relayed ? text::number_in<std::uint64_t>(relayed->query) : 0;
   if (source == 0) return std::nullopt;
-  return Output{.key = {}, .value = {}, .time = relayed->window_ms, .row = relayed->row, .replaces = relayed->replaces, .source = source};
+  return Output{.key = {},
+                .value = {},
+                .time = relayed->window_ms,
+                .row = relayed->row,
+                .replaces = relayed->replaces,
+                .source = source};
 }
 
 void Relay::begin_recall(Millis window) {

@@ -9,7 +9,8 @@
 
 namespace edgelog::streams {
 
-FirstCopies::FirstCopies(const Assignment& task) : task_(task), mark_topic_(text::copy_mark_topic, stall_max, [this] { marks_ = {}; }) {}
+FirstCopies::FirstCopies(const Assignment& task)
+    : task_(task), mark_topic_(text::copy_mark_topic, stall_max, [this] { marks_ = {}; }) {}
 
 // The task itself reports a topic that does not exist, or that it may not read.
 Result<std::set<std::string>> FirstCopies::unwritten_topics() {

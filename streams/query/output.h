@@ -18,13 +18,13 @@ using text::early_ending, text::final_ending, text::is_retraction, text::window_
 inline constexpr const char* task_header = text::query_header;
 inline constexpr const char* source_header = text::relay_header;  // engine/relay.h
 inline constexpr Millis source_timestamp_step = text::relay_timestamp_step;
-inline constexpr const char* writer_header = "edgelog.writer";  // on a sample of the results without task_header
-inline constexpr const char* windows_header = "edgelog.windows";        // Query::grid, on a sample of the results
-inline constexpr const char* rules_header = "edgelog.rules";            // rules_text(), on the same sample
-inline constexpr const char* mark_header = "edgelog.mark";              // core/marks.h
-inline constexpr const char* basis_header = "edgelog.basis";            // engine/site_histories.h
+inline constexpr const char* writer_header = "edgelog.writer";    // on a sample of the results without task_header
+inline constexpr const char* windows_header = "edgelog.windows";  // Query::grid, on a sample of the results
+inline constexpr const char* rules_header = "edgelog.rules";      // rules_text(), on the same sample
+inline constexpr const char* mark_header = "edgelog.mark";        // core/marks.h
+inline constexpr const char* basis_header = "edgelog.basis";      // engine/site_histories.h
 inline constexpr const char* absence_header =
-    "edgelog.absence";  // until when a site must be heard for its silence to count
+    "edgelog.absence";                                    // until when a site must be heard for its silence to count
 inline constexpr std::size_t result_bytes_max = 900'000;  // fits a broker's default limit
 
 struct Output {

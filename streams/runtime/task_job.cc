@@ -33,7 +33,8 @@ Status TaskJob::run(const std::atomic<bool>& stop) {
     bool worked = false;
     Status status = stop ? Ok{} : run_once(stop, worked);
     if (stop) return Ok{};
-    if (status) continue;  // with the next pass over a backlog, without rows that were taken back, or with a further zone
+    if (status)
+      continue;  // with the next pass over a backlog, without rows that were taken back, or with a further zone
     const Error& error = status.error();
     progress_.last_error = error.what;
     shown_.store(progress_);

@@ -9,7 +9,8 @@ namespace edgelog::streams {
 namespace {
 
 // A value "names the site" if it is a record's key or site, begins with one and a slash, or equals such a value. The
-// proof follows such values from the topics to the results, and fails wherever rows meet without being joined, grouped or partitioned by one.
+// proof follows such values from the topics to the results, and fails wherever rows meet without being joined, grouped
+// or partitioned by one.
 class LocalityProof {
  public:
   explicit LocalityProof(const Draft& draft) : draft_(draft) {}

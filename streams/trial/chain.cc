@@ -66,7 +66,8 @@ Status give_zones(std::list<Query>& queries, Topics& topics) {
   for (Query& query : queries) {
     if (!query.lacks_zone()) continue;
     const auto writer = std::ranges::find_if(queries, [&](const Query& each) {
-      return query.has_days() && each.has_days() && each.zone && !each.sites && std::ranges::contains(query.topics(), each.to);
+      return query.has_days() && each.has_days() && each.zone && !each.sites &&
+             std::ranges::contains(query.topics(), each.to);
     });
     const auto select = TAKE(open_select(query, "", chain_stop));
     TRY(writer == queries.end() ? give_new_zone(query, keeps_to_sites(query, *select), labels)
@@ -160,8 +161,9 @@ Result<bool> describe_queries(const std::list<Query>& queries) {
   for (const Query& query : queries) {
     const auto select = TAKE(open_select(query, "", chain_stop));
     const Status as_new = select->check_as_new();
-    fmt::print("{{\"query\":{},\"uses_previous\":{},\"keeps_to_sites\":{},\"refusal_if_new\":{}}}\n", json::quoted(query.name),
-               select->uses_previous(), keeps_to_sites(query, *select), json::quoted(as_new ? "" : as_new.error().what));
+    fmt::print("{{\"query\":{},\"uses_previous\":{},\"keeps_to_sites\":{},\"refusal_if_new\":{}}}\n",
+               json::quoted(query.name), select->uses_previous(), keeps_to_sites(query, *select),
+               json::quoted(as_new ? "" : as_new.error().what));
   }
   return true;
 }

@@ -144,9 +144,16 @@ class Folder(harness.TestCase):
         self.assertIn('need a time zone, and the sites have several', self.outcome(2, '--update'))
         write_text(self.pipeline / 'queries/daily.toml', query + 'zone = "UTC"\n')
         self.outcome(0, '--update')
-        write_text(self.pipeline / 'queries/own.toml', query.replace('count', 'key, count').replace('climate"', 'climate GROUP BY key"').replace('daily', 'own'))
+        write_text(
+            self.pipeline / 'queries/own.toml',
+            query.replace('count', 'key, count').replace('climate"', 'climate GROUP BY key"').replace('daily', 'own'),
+        )
         self.outcome(0, '--update')
-        starts = {json.loads(line)['window_start_ms'] for path in self.pipeline.glob('tests/*/expected/own.jsonl') for line in path.read_text().splitlines()}
+        starts = {
+            json.loads(line)['window_start_ms']
+            for path in self.pipeline.glob('tests/*/expected/own.jsonl')
+            for line in path.read_text().splitlines()
+        }
         self.assertEqual({datetime.fromtimestamp(at / 1000, ZoneInfo('Europe/Amsterdam')).hour for at in starts}, {0})
         dated = 'sql = "SELECT date(event_time) AS day FROM daily"\nfrom.daily = {}\nto = "dated"\nwindow = "1h"\n'
         write_text(self.pipeline / 'queries/dated.toml', dated)

@@ -86,7 +86,9 @@ class Years(harness.TestCase):
         )
 
         chart = world.api('topics/out-days/series', 'admin', key='north/all', field='wh')
-        self.assertEqual([(point['at_ms'], point['mean']) for point in chart['points']], [(day(30), 2), (day(20), 2), (day(10), 1)])
+        self.assertEqual(
+            [(point['at_ms'], point['mean']) for point in chart['points']], [(day(30), 2), (day(20), 2), (day(10), 1)]
+        )
 
         # The table now keeps a row that the log has corrected.
         self.lake.start(commit_every='1h')

@@ -1,7 +1,7 @@
 #pragma once
-// The form of edgelog.origin that a gateway last asked for. An empty file beside the log stands for text, so that a site
-// which restarts during an outage goes on writing it. If that file cannot be made, the next gateway's list tells again.
-// The log's writer thread owns it.
+// The form of edgelog.origin that a gateway last asked for. An empty file beside the log stands for text, so that a
+// site which restarts during an outage goes on writing it. If that file cannot be made, the next gateway's list tells
+// again. The log's writer thread owns it.
 #include <filesystem>
 #include <fstream>
 

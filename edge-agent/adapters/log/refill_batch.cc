@@ -20,7 +20,8 @@ bool is_gap_of_restore(std::string_view topic, const record::RecordView& view) {
 
 class RefillEncoder {
  public:
-  RefillEncoder(const SealRefill& op, std::string_view topic, uplink::OriginForm form, std::vector<NotePlace> later_places)
+  RefillEncoder(const SealRefill& op, std::string_view topic, uplink::OriginForm form,
+                std::vector<NotePlace> later_places)
       : op_(op), topic_(topic), form_(form), choice_(op, std::move(later_places)) {
     builder_.reset();
   }
@@ -91,7 +92,8 @@ class RefillEncoder {
 
 }  // namespace
 
-RefillBatch seal_refill(const SealRefill& op, std::string_view topic, const CopyFolder& copies, record::Codec codec, uplink::OriginForm form) {
+RefillBatch seal_refill(const SealRefill& op, std::string_view topic, const CopyFolder& copies, record::Codec codec,
+                        uplink::OriginForm form) {
   RefillEncoder encoder(op, topic, form, copies.later_places(op.wanted.first));
   copies.read(op.wanted.first, [&](const BatchCopy& copy) { return encoder.add(copy); });
   return encoder.finish(codec);

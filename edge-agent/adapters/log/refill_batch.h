@@ -14,6 +14,6 @@ struct RefillBatch {
 };
 
 RefillBatch seal_refill(const SealRefill& op, std::string_view topic, const CopyFolder& copies, record::Codec codec,
- uplink::OriginForm form);
+                        uplink::OriginForm form);
 
 }  // namespace edgelog::agent

@@ -7,8 +7,8 @@
 #include <vector>
 
 #include "common/uplink/names.h"
-#include "edge-agent/core/rows.h"
 #include "common/uplink/origin_form.h"
+#include "edge-agent/core/rows.h"
 
 namespace edgelog::sim::edge {
 
