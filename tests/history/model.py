@@ -38,7 +38,7 @@ def is_within(key, above):
 class Erasure:
     topics: tuple
     field: str
-    value: str
+    values: tuple  # any of these texts
     from_ms: int = 0
     to_ms: int = FOREVER
 
@@ -46,8 +46,8 @@ class Erasure:
         if event.topic not in self.topics or not self.from_ms <= event.time_ms < self.to_ms:
             return False
         if self.field in ('site', 'key'):
-            return is_within(event.key, self.value)
-        return str(event.fields.get(self.field)) == self.value  # 4711 and "4711" are one card, and "0004711" is another.
+            return any(is_within(event.key, value) for value in self.values)
+        return str(event.fields.get(self.field)) in self.values  # 4711 and "4711" are one card, and "0004711" is another.
 
 
 class Table:
@@ -153,8 +153,10 @@ class Folder:
     retention_days: int | None = None  # of the topic doors, if the folder states it
 
     def jobs(self):
-        queries = {f'query {path.rpartition("/")[2]}' for path in self.queries.values()}
-        return queries | {f'sink {self.sink}', 'sink readings', 'sink results'}
+        """Each job, with what it depends on. A plan shows a job as changed exactly if that differs."""
+        settings = {'bills': self.tenants, 'daily': (self.tenants, self.fee)}
+        queries = {f'query {path.rpartition("/")[2]}': settings.get(topic) for topic, path in self.queries.items()}
+        return queries | {f'sink {self.sink}': self.table, 'sink readings': None, 'sink results': self.queries.keys() & QUERIES}
 
     def but(self, **changes):
         return replace(self, **changes)
@@ -180,6 +182,11 @@ class Model:
         self.tenants.change(now_ms, folder.tenants)
         self.retention_days = folder.retention_days or self.retention_days  # A setting that leaves the folder stays.
 
+    def may_refuse(self, folder):
+        """Where a job would write what another one has written, or a sink would continue in another table."""
+        is_renamed = folder.jobs().keys() - self.folder.jobs() and self.folder.jobs().keys() - folder.jobs()
+        return bool(is_renamed) or folder.table != self.folder.table
+
     def erase(self, erasure, now_ms):
         """It takes what has arrived so far. A later event is stored as usual, whatever its time."""
         self.events = [event for event in self.events if not erasure.names(event)]
@@ -194,10 +201,14 @@ class Model:
         self.events += [replace(event, source='replay') for event in self.letters]
         self.letters = []
 
-    def replace_readings(self, events):
-        """They take the place of all events of exactly their key, from the first one's time to the last one's."""
+    def replaced_by(self, events):
+        """All events of exactly their key, from the first one's time to the last one's."""
         key, times = events[0].key, [event.time_ms for event in events]
-        self.events = [e for e in self.events if e.key != key or not min(times) <= e.time_ms <= max(times)] + events
+        return [e for e in self.events if e.key == key and min(times) <= e.time_ms <= max(times)]
+
+    def replace_readings(self, events):
+        replaced = self.replaced_by(events)
+        self.events = [event for event in self.events if event not in replaced] + events
 
     def undo(self, source):
         self.events = [event for event in self.events if event.source != source]

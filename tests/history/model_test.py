@@ -46,7 +46,7 @@ def test_days_and_months_follow_the_clocks():
 
 
 def test_an_erasure_names_a_key_and_those_below_it_within_its_period():
-    erasure = Erasure(('energy',), 'key', 'ams/flat-2', 100, 200)
+    erasure = Erasure(('energy',), 'key', ('ams/flat-2',), 100, 200)
     keys = 'ams/flat-2', 'ams/flat-2/kitchen', 'ams/flat-20', 'nyc/flat-2'
     assert [erasure.names(reading(key, 100)) for key in keys] == [True, True, False, False]
     assert [erasure.names(reading(keys[0], time_ms)) for time_ms in (99, 100, 199, 200)] == [False, True, True, False]
@@ -56,7 +56,7 @@ def test_an_erased_card_leaves_the_dead_letters_of_its_topic_and_no_import_bring
     model = first_model()
     badges = [Event(n, 'doors', 'ams/front', 5, {'card': card}) for n, card in enumerate((4711, '4711', '0004711'))]
     model.letters = [*badges, Event(3, 'energy', 'ams/flat-2', 5, {'card': 4711})]
-    model.erase(Erasure(('doors',), 'card', '4711'), 10)
+    model.erase(Erasure(('doors',), 'card', ('4711',)), 10)
     model.replay()
     assert [event.n for event in model.events] == [2, 3]
     assert model.is_erased_history(badges[0])

@@ -47,7 +47,7 @@ class Outcome:
 
 def drawn(seed, length, acts):
     """A source of steps. It is sent whether the last one was possible."""
-    chance = random.Random(seed)
+    chance, acts = random.Random(seed), sorted(acts)
     while length:
         (name,) = chance.choices(acts, [ACTS[name].weight for name in acts])
         for _ in range(TRIES):

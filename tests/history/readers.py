@@ -74,7 +74,7 @@ def manuals_consumer(world, topic):
 
 @reader("the sinks' tables", [*EVENT_TOPICS, *QUERIES], needs=['sinks'])
 def sink_tables(world, topic):
-    tables = world.door_tables if topic == 'doors' else [topic]
+    tables = {each.table for each in world.model.folders} if topic == 'doors' else [topic]
     return table_rows(topic, [row for table in tables for row in world.database.rows(table)])
 
 
@@ -156,7 +156,7 @@ def comparisons(world):
     """Yields each promise that can be kept with the programs that run, and a function that says how it is broken."""
     model, down = world.model, world.down
     if not down & {'streams', 'sinks'}:
-        yield "the folder's jobs run", lambda: difference(running_jobs(world), model.folder.jobs())
+        yield "the folder's jobs run", lambda: difference(running_jobs(world), list(model.folder.jobs()))
     if not down & {'streams', 'watch'}:
         yield 'exactly the real alarms are raised', lambda: difference(alarms(world), model.alarms)
     for each in READERS:
