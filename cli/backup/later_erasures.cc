@@ -186,7 +186,9 @@ Status LaterErasures::add_records(broker::Store& store, const broker::Controller
     // A restore keeps each batch's producer, by which readers skip an undone import.
     const auto request = request_in(topic, key, value);
     if (request && request->version != lake::undo_version) requests.push_back(*request);
-    if (request && request->replaced && !request->results) replacements_.push_back(replacement_line(*request));
+    if (!request || !request->replaced || request->results) continue;
+    replacements_.push_back(replacement_line(*request));
+    replacing_imports_.insert(request->replaced->import);
   }
   return hide_events(store, controller, plan, requests);
 }

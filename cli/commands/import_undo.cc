@@ -16,6 +16,7 @@ using importing::ImportRecord;
 
 std::string import_state(const ImportRecord& record) {
   if (record.undone) return "undone";
+  if (record.lost) return "lost";
   return record.events < 0 ? "unfinished" : "finished";
 }
 

@@ -237,7 +237,10 @@ Status Import::Run::find_imported(Cluster& cluster, const std::vector<const Run*
   const Findings& found = file.findings();
   counts = {found.rows, found.unusable, found.events};
   record = with_unused_id(record_for(options.site, options.topic, found), all);
-  if (!replacing_id.empty()) record.id = replacing_id;
+  if (replacing_id.empty())
+    TRY(check_repeats_no_lost_import(record, all));
+  else
+    record.id = replacing_id;
   record.zone = zone_of_file(file);
   earlier.emplace(record, found);
   read_to.clear();
