@@ -176,17 +176,19 @@ def attempt(compare):
         return f'cannot be read: {error}'
 
 
+def send_pulses(world):
+    for site in ZONES:
+        key, time_ms = f'{site}/pulse', now_ms()
+        world.send(world.event('energy', key, time_ms), world.event('doors', key, time_ms, person='Owner'))
+
+
 def settle(world):
     """Waits until every reader equals the model.
 
     Each site first sends a pulse. A reader that equals the model has that event, so it is not merely behind."""
     if 'gateway' in world.down:
         world.bring_up('gateway')
-    for site in ZONES:
-        time_ms = now_ms()
-        world.send(
-            world.event('energy', f'{site}/pulse', time_ms), world.event('doors', f'{site}/pulse', time_ms, person='Owner')
-        )
+    send_pulses(world)
     world.await_end_of_windows()
     deadline, pause = time.monotonic() + world.patience, 0.2
     for claim, compare in comparisons(world):

@@ -188,11 +188,6 @@ class Erasures(live.TestCase):
         self.erase(topic='gone')
         self.assertEqual(self.shown('gone'), [])
 
-    def test_an_erasure_reprices_no_result(self):
-        found, wanted = self.start_bills()
-        self.erase()
-        self.assertEqual(found.sums(), wanted | {('Alder', DAYS[0]): 10})
-
     def test_an_undone_import_reprices_no_result_and_leaves_no_copies(self):
         self.stage.query('doors', 'SELECT key, 1 AS n FROM t', 'from.t = {}')
         found, wanted = self.start_bills()

@@ -153,7 +153,7 @@ def roll_back(world):
     days=(None, 3, 30),
     when=('now', *PAST[:6]),
 )
-def apply_and_roll_back(world, meter, tenant, toggled, fee, days, when):
+def apply_and_roll_back(world, *, meter, tenant, toggled, fee, days, when):
     """Folders A, B and A, where B has several edits at once. Meters are read while each is in force."""
     first = world.model.folder
     second = with_query(world, toggled, None if toggled in first.queries else last_path(world, toggled))

@@ -2,6 +2,7 @@
 
 import itertools
 from dataclasses import replace
+from datetime import UTC, datetime
 from functools import partial
 
 from procs import write_text
@@ -101,18 +102,25 @@ def replace_by(world, file, events, kill, after):
     interrupt(world, words, kill, after)
     world.performs(*words, '--yes')
     world.model.replace_readings(events)
-    world.repeat_after_restore(lambda world: world.performs(*words, '--anyway', '--yes'))
+    world.repeat_after_restore(partial(replace_again, words=words, events=events))
     expect_gone(world, replaced, 'a replacement that exits with 0 has left no old reading')
+
+
+def replace_again(world, words, events):
+    """It also takes the place of what a site has sent for that period since."""
+    model = world.model
+    if any(event in model.events for event in events):
+        world.performs(*words, '--drop', 'card', '--anyway', '--yes')
+        late = [event for event in model.replaced_by(events) if event.source == 'live']
+        model.events = [event for event in model.events if event not in late]
 
 
 @act(weight=3)
 def replay_letters(world):
     require(world.model.letters)
-    replay(world)
-    world.repeat_after_restore(replay)
-
-
-def replay(world):
     ready_for_command(world)
-    world.performs('replay', '--mapping', write_text(world.folder / 'fixed.toml', folder.mapping(1, 2)), '--yes')
+    words = 'replay', '--mapping', write_text(world.folder / 'fixed.toml', folder.mapping(1, 2)), '--yes'
+    world.performs(*words)
     world.model.replay()
+    until = datetime.now(UTC).isoformat(timespec='milliseconds')
+    world.repeat_after_restore(lambda world: world.performs(*words, '--to', until))

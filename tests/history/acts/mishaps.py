@@ -8,7 +8,8 @@ from tests.history.acts.common import (
     act,
     require,
 )
-from tests.history.readers import settle
+from tests.history.model import ZONES
+from tests.history.readers import send_pulses, settle
 from tests.history.world import EVENT_TOPICS, SERVICES, Backup, now_ms
 
 
@@ -75,6 +76,12 @@ def back_up(world):
     world.performs('backup', world.backup.file, '--root', world.root)
 
 
+def await_refill(world):
+    """A site holds a topic's new events back until it has resent the old ones."""
+    send_pulses(world)
+    world.await_delivery()
+
+
 @act(weight=6)
 def restore(world):
     """The sites resend their events. The operator repeats the rest, as the manual says."""
@@ -101,6 +108,8 @@ def restore(world):
         for name in world.imports.keys() - backup.imports:
             world.refuses('a lost import is not repeated before its undo', *world.imports[name], '--anyway', '--yes')
         world.performs('import', '--undo', *lost, '--yes')
+    if backup.repeats:
+        await_refill(world)
     for repeat in backup.repeats:
         repeat(world)
     settle(world)
