@@ -75,7 +75,7 @@ def perform(world, source, outcome, trace):
             outcome.steps.pop()
             was_possible = False
         if trace and was_possible:
-            print(f'{time.monotonic() - began:6.1f} s  {each}', flush=True)
+            print(f'{world.folder.name} {time.monotonic() - began:6.1f} s  {each}', flush=True)
 
 
 def play(setting, source):
