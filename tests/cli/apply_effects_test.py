@@ -183,6 +183,7 @@ class Effects(PipelineServer):
         self.addCleanup(self.workers.stop)
         self.workers.start()
         self.apply({'topics.toml': '[doors]\nlake = "3650d"\n[energy]\nlake = "9999d"\n'}, '--timeout', '60s')
+        self.edgelog('topic', 'create', 'energy', '--if-absent')
         self.edgelog('produce', 'energy', '--key', 'home/meter', stdin='{"n":1}\n{"n":2}\n')
         shorter = {'topics.toml': '[doors]\nlake = "3650d"\n[energy]\nlake = "1s"\n'}
         harness.until(lambda: 'more than 1s, about 2 rows at once' in self.plan(shorter), 'the rows are counted', 240, pause=2)
