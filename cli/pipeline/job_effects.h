@@ -27,8 +27,6 @@ void note_past_results(const Planning& planning, const JobHistory& history, cons
 
 // Null if the job stays as it is.
 Change* change_of_job(Plan& plan, const std::string& title);
-// The same for files that differ only in their encoding and line ends.
-std::string lines_of_table(const std::string& bytes);
 // Whether the topic has a record with this time or a later one.
 Result<bool> has_record_since(Cluster& cluster, const std::string& topic, std::int64_t time_ms);
 

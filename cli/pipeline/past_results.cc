@@ -4,7 +4,7 @@
 #include <algorithm>
 
 #include "cli/pipeline/job_effects.h"
-#include "common/text/lines.h"
+#include "cli/pipeline/table_lines.h"
 
 namespace edgelog::ops::applying {
 namespace {
@@ -17,7 +17,7 @@ std::vector<std::string> changed_tables(const streams::Query& old, const pipelin
     const auto earlier = std::ranges::find(old.tables, table.name, &streams::TableSpec::name);
     if (table.file.empty() || earlier == old.tables.end()) continue;
     const auto rows = old_files.find(earlier->file);
-    if (rows == old_files.end() || lines_of_table(rows->second) != lines_of_table(files.at(table.file)))
+    if (rows == old_files.end() || lines_of_table(*earlier, rows->second) != lines_of_table(table, files.at(table.file)))
       names.push_back(table.name);
   }
   return names;
@@ -41,15 +41,6 @@ std::vector<std::string> sentences_on_past(const std::string& query, bool has_ot
 }
 
 }  // namespace
-
-// A checkout on another system has other line ends, and a spreadsheet adds a byte-order mark.
-std::string lines_of_table(const std::string& bytes) {
-  if (auto lines = text::read_whole(bytes, ""); lines && !bytes.starts_with("SQLite format 3"))
-    return std::move(*lines);
-  std::string lines = bytes + '\n';
-  if (!bytes.contains('\0')) std::erase(lines, '\r');  // It is text in another encoding.
-  return lines;
-}
 
 void note_past_results(const Planning& planning, const JobHistory& history, const pipeline::Files& files, Plan& plan) {
   for (const JobFlow& job : history.after) {

@@ -5,6 +5,7 @@
 #include <set>
 
 #include "cli/pipeline/job_effects.h"
+#include "cli/pipeline/table_lines.h"
 #include "ops/model/format.h"
 
 namespace edgelog::ops::applying {
@@ -17,7 +18,7 @@ JobTexts texts_of(const Jobs& jobs, const pipeline::Files& files, bool with_conn
   for (const auto& [name, query] : jobs.queries) {
     std::string& lines = texts["query " + name] = query.text;
     for (const streams::TableSpec& table : query.tables)
-      if (const auto rows = files.find(table.file); rows != files.end()) lines += lines_of_table(rows->second);
+      if (const auto rows = files.find(table.file); rows != files.end()) lines += lines_of_table(table, rows->second);
   }
   for (const pipeline::ConnectorText& connector : jobs.connectors)
     texts[connector.title()] =

@@ -155,6 +155,7 @@ class Effects(PipelineServer):
                 for name, text in files.items():
                     (folder / name).write_bytes(text.rstrip().replace('\n', line_end).encode(encoding))
                 self.on_server('plan', folder=folder)
+        self.plan(files | {'queries/a/rooms.csv': '"key";"room";\n"home/hall";"Café";\n;;\n'}, code=0)
         edited = self.plan(files | {'queries/a/rooms.csv': 'key,room\nhome/hall,Bar\n'})
         self.assertRegex(edited, 'past windows keep the rows.*edgelog recompute lookup --from DATE --table rooms')
 
