@@ -155,6 +155,7 @@ class Effects(PipelineServer):
                 for name, text in files.items():
                     (folder / name).write_bytes(text.rstrip().replace('\n', line_end).encode(encoding))
                 self.on_server('plan', folder=folder)
+        self.plan(files | {'queries/a/rooms.csv': '"key";"room";\n"home/hall";"Café";\n;;\n'}, code=0)
         edited = self.plan(files | {'queries/a/rooms.csv': 'key,room\nhome/hall,Bar\n'})
         self.assertRegex(edited, 'past windows keep the rows.*edgelog recompute lookup --from DATE --table rooms')
 
@@ -183,6 +184,7 @@ class Effects(PipelineServer):
         self.addCleanup(self.workers.stop)
         self.workers.start()
         self.apply({'topics.toml': '[doors]\nlake = "3650d"\n[energy]\nlake = "9999d"\n'}, '--timeout', '60s')
+        self.edgelog('topic', 'create', 'energy', '--if-absent')
         self.edgelog('produce', 'energy', '--key', 'home/meter', stdin='{"n":1}\n{"n":2}\n')
         shorter = {'topics.toml': '[doors]\nlake = "3650d"\n[energy]\nlake = "1s"\n'}
         harness.until(lambda: 'more than 1s, about 2 rows at once' in self.plan(shorter), 'the rows are counted', 240, pause=2)
