@@ -118,7 +118,11 @@ Status Publisher::ensure_topic(const std::string& topic, std::int32_t partitions
                                const rdkafka::KafkaProperties& settings) {
   const auto places = reader_.partitions(topic);
   if (places) return Ok{};
-  if (places.error().code != Code::not_found) return places.error();
+  return places.error().code == Code::not_found ? make_topic(topic, partitions, settings) : places.error();
+}
+
+Status Publisher::make_topic(const std::string& topic, std::int32_t partitions,
+                             const rdkafka::KafkaProperties& settings) {
   TRY(rdkafka::create_topic(writer_->handle(), topic, partitions, settings, task_.environment.kafka.request_ms));
   // The other brokers learn of the topic later, and a busy Apache Kafka takes several seconds.
   const Instant deadline = io::boottime_now() + milliseconds(task_.environment.kafka.request_ms);
@@ -271,13 +275,20 @@ Status Publisher::send(const Outbox& outbox) {
   return Ok{};
 }
 
+// A login of 0.10 may see the topic without a right to write it. The role gives that right together with Create, which
+// brokers check also for a topic that exists.
 Result<bool> Publisher::open_tables_topic() {
   const std::string topic = ops::tables_topic_of(query_.name);
-  const Status made = ensure_topic(
-      topic, 1, {{"cleanup.policy", "compact"}, {rdkafka::compaction_lag_name, rdkafka::compaction_lag_ms}});
+  const auto made =
+      make_topic(topic, 1, {{"cleanup.policy", "compact"}, {rdkafka::compaction_lag_name, rdkafka::compaction_lag_ms}});
   if (!made && (made.error().code == Code::denied || text::lower_case(made.error().what).contains("authoriz")))
     return false;
   TRY(made);
+  auto settings = TAKE(rdkafka::topic_settings(writer_->handle(), topic, task_.environment.kafka.request_ms));
+  if (settings["cleanup.policy"].contains("delete"))
+    return Error{Code::io, fmt::format("retention would delete the past of the lookup tables; run `edgelog topic set "
+                                       "{} cleanup.policy=compact`",
+                                       topic)};
   writer_->look_up(topic);
   return true;
 }
