@@ -160,6 +160,7 @@ Status add_protections(Cluster& cluster, LoginEffects& effects) {
   TRY(add_trail_denials(cluster, change));
   protect_own_topics(effects.request.rights, rights_after(change), change);
   TRY(protect_command_topics(cluster, rights_after(change), effects));
+  TRY(protect_table_versions(cluster, rights_after(change), change));
   if (cluster.topic(lake::erasures_topic)) erasing::keep_requests_private(change);
   return share_offers(cluster, effects);
 }
