@@ -43,6 +43,8 @@ std::string digest_commands(const Digest& digest) {
     text +=
         "`edgelog device list --show silent` lists the silent devices. `edgelog device set` exempts one that is often "
         "quiet, and `edgelog device forget` removes one that is gone.\n";
+  if (digest.unheard.size() > Digest::names_max)
+    text += "`edgelog device list --sort seen` begins with the devices that have been quiet for longest.\n";
   if (digest.low_batteries > std::ssize(digest.battery_lines))
     text += "`edgelog device list --show battery` lists all low batteries.\n";
   if (digest.on_record > 0) text += "`edgelog losses --site SITE` and `edgelog status` list the notes.\n";
