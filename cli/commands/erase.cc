@@ -11,7 +11,6 @@
 #include "cli/erase/sinks.h"
 #include "cli/import/replacement.h"
 #include "cli/import/undo.h"
-#include "common/json/object.h"
 #include "common/text/strings.h"
 #include "lake/requests/followed_field.h"
 #include "lake/requests/versions.h"
@@ -41,11 +40,7 @@ Result<bool> ends_with_arrival_times(Cluster& cluster, const std::string& topic)
 
 // Whether each result of the query has the event_time of the event that made it.
 Result<bool> keeps_times_of_events(Cluster& cluster, const QueryLink& query) {
-  const auto checkpoints = TAKE(read_offset_metadata(cluster, std::string(query_group_prefix) + query.name));
-  const auto lacks_windows = [](const OffsetMetadata& checkpoint) {
-    return json::Object::parse(checkpoint.text).value_or(json::Object()).text("windows") == "none";
-  };
-  if (std::ranges::none_of(checkpoints, lacks_windows) || !cluster.topic(query.to)) return false;
+  if (query.grid != "none" || !cluster.topic(query.to)) return false;
   const auto goes_by_arrival = TAKE(ends_with_arrival_times(cluster, query.to));
   return !goes_by_arrival;
 }

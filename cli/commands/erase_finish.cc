@@ -140,7 +140,7 @@ void EraseCommand::check_lake(Lakes& lakes, const Lakes::Awaited& table) {
     return Status(Ok{});
   };
   const auto store = open_files(lakes, table.lake);
-  const bool is_checked = store && search_table(**store, request, count_left);
+  const bool is_checked = store && search_table(**store, {request, covered}, count_left);
   erased_rows_ += reply->rows;
   (reply->rows > 0 ? done_ : checked_)
       .push_back(fmt::format("Erased {} of {} from the lake {}{}.", plural(reply->rows, "row"), table.table, table.lake,

@@ -102,7 +102,7 @@ std::vector<std::string> EraseCommand::notes_on_copies(const Lakes& lakes) const
 std::vector<std::string> EraseCommand::notes_on_results(const Lakes& lakes) const {
   std::vector<std::string> sentences;
   for (const lake::Request& request : requests_) {
-    if (!request.results) continue;
+    if (!request.results || request.results->open_from) continue;
     sentences.push_back(fmt::format(
         "The request also covers results of {} that a query computes later from earlier events.", request.topic));
     if (is_carried(lakes, request.topic))
@@ -184,7 +184,8 @@ void EraseCommand::make_requests(const Lakes& lakes) {
 
 Status EraseCommand::send_requests(Lakes& lakes) {
   TRY(call_.cluster().refresh());  // A topic may have got partitions while the question waited.
-  for (lake::Request& request : requests_) {
+  // Results come first, so that none which lies below its request's end stems from a later event.
+  for (lake::Request& request : std::views::reverse(requests_)) {
     TRY(mark_events(call_.cluster(), request));
     if (!request.replaced) request.made = io::wall_now();
   }
@@ -231,7 +232,7 @@ Result<Matches> EraseCommand::show_matches(Lakes& lakes, const Lakes::Awaited& t
   constexpr std::size_t examples_max = 5;
   const auto store = TAKE(open_files(lakes, table.lake));
   std::vector<std::string> named, loose;
-  auto matches = search_table(*store, request_of(table),
+  auto matches = search_table(*store, {request_of(table), {.all_rows = true}},
                               [&](const auto& columns, const auto& rows, std::size_t row, lake::Eraser::Match match) {
                                 std::vector<std::string>& examples =
                                     match == lake::Eraser::Match::named ? named : loose;
@@ -282,7 +283,7 @@ Status EraseCommand::list_rows(Lakes& lakes) const {
   csv::Writer out;
   bool has_header = false;
   const auto matches = search_table(
-      **store, requests_[0], [&](const auto& columns, const auto& rows, std::size_t row, lake::Eraser::Match match) {
+      **store, {requests_[0], {.all_rows = true}}, [&](const auto& columns, const auto& rows, std::size_t row, lake::Eraser::Match match) {
         if (match != lake::Eraser::Match::named) return Status(Ok{});
         const bool is_first = !std::exchange(has_header, true);
         if (is_first) write_column_names(columns, out);

@@ -6,9 +6,8 @@
 
 #include "cli/erase/logs.h"
 #include "cli/erase/queries_list.h"
-#include "common/json/object.h"
+#include "common/io/loop.h"
 #include "lake/reader/history.h"
-#include "ops/kafka/groups.h"
 #include "ops/kafka/topics.h"
 #include "streams/query/grid.h"
 
@@ -24,7 +23,7 @@ class SharedWindows {
 
   // False if a result has to go although it rests on events that stay.
   Result<bool> narrow(lake::Request& request) {
-    const auto grids = TAKE(grids_before(request.topic));
+    const auto grids = grids_before(request.topic);
     const std::int64_t from = request.from.value_or(WallMillis{0}).value(),
                        to = request.to.value_or(WallMillis{0}).value();
     // Each spans the windows that one edge of the period cuts.
@@ -36,8 +35,8 @@ class SharedWindows {
     const bool shares_start = TAKE(request.from ? has_events({at_start.first, from}) : Result<bool>(false));
     const bool shares_end = TAKE(request.to ? has_events({to, at_end.second}) : Result<bool>(false));
     if (!shares_start && !shares_end) return true;
-    const bool is_possible =
-        TAKE(can_compute(request.topic, {(shares_start ? at_start : at_end).first - request.results->back_ms,
+    const bool is_possible = !uses_previous(request.topic) &&
+        TAKE(is_complete({(shares_start ? at_start : at_end).first - request.results->back_ms,
                                          (shares_end ? at_end : at_start).second}));
     if (!is_possible) return false;
     if (shares_start) request.from = WallMillis{at_start.second};
@@ -46,7 +45,36 @@ class SharedWindows {
     return true;
   }
 
+  // False if the results of later events have to go while their windows reach back to now. A query with previous()
+  // computes only its own open windows again, and a value that it or a table holds can return at any time.
+  Result<bool> spare_open_windows(lake::Request& request) {
+    const std::int64_t now = io::wall_now().value(), open_from = first_window_with(now, {request.topic});
+    const std::int64_t back_ms = request.results->back_ms;
+    if (grids_before(request.topic).empty() || back_ms >= lake::span_ms_max) return true;
+    if (queries_before(request.topic).size() > 1 && uses_previous(request.topic)) return false;
+    const bool is_possible = TAKE(is_complete({open_from - back_ms, now}));
+    if (is_possible) request.results->open_from = WallMillis{open_from};
+    return is_possible || (request.to && request.to->value() + back_ms <= open_from);
+  }
+
  private:
+  // The earliest time of a result in the last topic of `path` that an event at `time_ms` can change.
+  // NOLINTNEXTLINE(misc-no-recursion): `path` limits it.
+  std::int64_t first_window_with(std::int64_t time_ms, const std::vector<std::string>& path) const {
+    std::int64_t first_ms = time_ms;
+    for (const cli::QueryLink& query : lakes_.queries()) {
+      if (query.to != path.back()) continue;
+      const streams::Windows windows = streams::windows_of_grid(query.grid);
+      for (const std::string& input : query.from) {
+        std::vector<std::string> longer = path;
+        longer.push_back(input);
+        const std::int64_t input_ms = std::ranges::contains(path, input) ? time_ms : first_window_with(time_ms, longer);
+        first_ms = std::min(first_ms, windows ? windows.first_containing(input_ms) : input_ms);
+      }
+    }
+    return first_ms;
+  }
+
   // Those that write the topic, and those before them.
   std::vector<cli::QueryLink> queries_before(const std::string& topic) const {
     std::vector<cli::QueryLink> queries = lakes_.queries();
@@ -57,13 +85,9 @@ class SharedWindows {
   }
 
   // The shortest come first.
-  Result<std::vector<streams::Windows>> grids_before(const std::string& topic) {
+  std::vector<streams::Windows> grids_before(const std::string& topic) const {
     std::set<std::string> texts;
-    for (const cli::QueryLink& query : queries_before(topic)) {
-      const auto checkpoints = TAKE(read_offset_metadata(cluster_, std::string(cli::query_group_prefix) + query.name));
-      for (const OffsetMetadata& checkpoint : checkpoints)
-        texts.insert(json::Object::parse(checkpoint.text).value_or(json::Object()).text("windows"));
-    }
+    for (const cli::QueryLink& query : queries_before(topic)) texts.insert(query.grid);
     std::vector<streams::Windows> grids;
     for (const std::string& text : texts)
       if (streams::Windows windows = streams::windows_of_grid(text)) grids.push_back(std::move(windows));
@@ -89,25 +113,26 @@ class SharedWindows {
     return searched_[period] = has_any;
   }
 
-  Result<bool> is_complete(const std::string& topic, EventPeriod period) {
+  // Whether the log or a lake still has all events of the period.
+  Result<bool> is_complete(EventPeriod period) {
     const lake::Selection selection{.from_ms = std::max<std::int64_t>(period.first, 1), .to_ms = period.second};
-    const auto history = TAKE(History::open(cluster_, topic, selection, Prefer::log));
-    return std::ranges::none_of(history.missing(), [](const MissingPeriod& missing) {
+    const auto is_lost = [](const MissingPeriod& missing) {
       return missing.kind == MissingPeriod::Kind::expired || missing.kind == MissingPeriod::Kind::hole;
-    });
+    };
+    for (const lake::Request& request : of_events_) {
+      const auto history = TAKE(History::open(cluster_, request.topic, selection, Prefer::log));
+      if (std::ranges::any_of(history.missing(), is_lost)) return false;
+    }
+    return true;
   }
 
-  // A query with previous() computes no window twice, and only such a query compacts its results.
-  Result<bool> can_compute(const std::string& topic, EventPeriod period) {
-    for (const cli::QueryLink& query : queries_before(topic)) {
-      const auto written = TAKE(cluster_.topic(query.to));
-      std::vector<Topic> results{written};
-      add_retention(cluster_, results);
-      if (results[0].cleanup.contains("compact")) return false;
-    }
-    for (const lake::Request& request : of_events_)
-      if (auto is_whole = is_complete(request.topic, period); !is_whole || !*is_whole) return is_whole;
-    return true;
+  // Such a query computes no closed window twice, and only such a query compacts its results.
+  bool uses_previous(const std::string& topic) {
+    std::vector<Topic> results;
+    for (const cli::QueryLink& query : queries_before(topic))
+      if (const auto written = cluster_.topic(query.to)) results.push_back(*written);
+    add_retention(cluster_, results);
+    return std::ranges::any_of(results, [](const Topic& one) { return one.cleanup.contains("compact"); });
   }
 
   Cluster& cluster_;
@@ -125,20 +150,20 @@ Result<std::vector<std::string>> spare_shared_windows(Cluster& cluster, const cl
   std::erase_if(of_events, [&](const lake::Request& request) {
     return request.results || !std::ranges::contains(named, request.topic) || !cluster.topic(request.topic);
   });
-  const std::vector<std::string> results = cli::topics_downstream(lakes.queries(), named);
+  const std::vector<std::string> reached = cli::topics_downstream(lakes.queries(), named);
+  std::set<std::string> computed;  // The user may have named a query's input and its results.
+  for (const std::string& topic : named) computed.insert_range(cli::topics_downstream(lakes.queries(), {topic}));
   SharedWindows windows(cluster, lakes, std::move(of_events));
   std::vector<std::string> sentences;
   for (lake::Request& request : requests) {
-    if (!request.results || (!request.from && !request.to) || !std::ranges::contains(results, request.topic) ||
-        !cluster.topic(request.topic))
-      continue;
-    const bool is_exact = TAKE(windows.narrow(request));
-    if (!is_exact)
-      sentences.push_back(
-          fmt::format("The results in {} at the edges of the period also rest on events that stay. They cannot be "
-                      "computed again, so "
-                      "those with this value would go whole.",
-                      request.topic));
+    if (!request.results || !computed.contains(request.topic) || !cluster.topic(request.topic)) continue;
+    if (const bool is_spared = TAKE(windows.spare_open_windows(request)); !is_spared)
+      sentences.push_back(fmt::format("The open windows of {} cannot be computed again, so their results with this "
+                                      "value would go whole, even if later events are in them.", request.topic));
+    if ((!request.from && !request.to) || !std::ranges::contains(reached, request.topic)) continue;
+    if (const bool is_exact = TAKE(windows.narrow(request)); !is_exact)
+      sentences.push_back(fmt::format("The results in {} at the edges of the period also rest on events that stay. "
+                                      "They cannot be computed again, so those with this value would go whole.", request.topic));
   }
   return sentences;
 }

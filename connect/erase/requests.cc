@@ -102,7 +102,9 @@ Status Requests::judge(const rdkafka::KafkaReader& reader, const std::vector<con
     std::vector<lake::EventHeader> headers;
     for (const auto& [name, value] : held) headers.push_back({name, value});
     const lake::Event event{place.partition, record->offset, record->at_ms, record->key, record->value, headers};
-    const auto result = lake::result_in(event);
+    auto result = lake::result_in(event);
+    // A table of history would keep the key of what the erasure itself retracts.
+    if (result && result->retracted && !reader.header(*record, "edgelog.again").empty()) result->window_ms.reset();
     maker_.add(event, schema, rows, result ? &*result : nullptr);
   }
   if (!filter.eraser) filter.eraser.emplace(filter.erasures);

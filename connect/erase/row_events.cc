@@ -21,8 +21,8 @@ bool holds_numbers(Type type) {
 }  // namespace
 
 RowEvents::RowEvents(const Description& table, const TableRules& rules, const std::vector<lake::Request>& requests,
-                     bool is_wrapped)
-    : is_wrapped_(is_wrapped), key_column_(rules.key), misfits_column_(rules.misfits) {
+                     Form form)
+    : form_(form), key_column_(rules.key), misfits_column_(rules.misfits) {
   has_results_ = std::ranges::count(table.columns, query_column, &Column::name) > 0 ||
                  std::ranges::any_of(requests, [](const lake::Request& one) { return one.results.has_value(); });
   for (const Column& column : table.columns) {
@@ -57,7 +57,7 @@ std::optional<RowEvents::Role> RowEvents::role_of(const Column& column, const De
 bool RowEvents::is_named_by(const lake::Condition& condition, const Column& column) const {
   const std::string name = text::lower_case(column.name);
   return std::ranges::any_of(lake::names_in_field(condition.field), [&](std::string_view field) {
-    const std::string_view path = field.substr(is_wrapped_ && field.starts_with("payload.") ? 8 : 0);
+    const std::string_view path = field.substr(form_.is_wrapped && field.starts_with("payload.") ? 8 : 0);
     return path == name || path.starts_with(name + '.') || path.starts_with(name + '_');
   });
 }
@@ -66,7 +66,8 @@ bool RowEvents::is_named_by(const lake::Condition& condition, const Column& colu
 bool RowEvents::is_wanted(const Column& column, Role role, const std::vector<lake::Request>& requests) const {
   if (std::ranges::all_of(requests, is_undo)) return role == Role::import;
   if (role != Role::field) return true;
-  if (has_results_ && (column.name == "window_end_ms" || column.name == "site" || column.name == "device")) return true;
+  constexpr std::array<std::string_view, 4> of_results{window_column, "window_end_ms", "site", "device"};
+  if (has_results_ && std::ranges::contains(of_results, column.name)) return true;
   return std::ranges::any_of(requests, [&](const lake::Request& request) {
     const auto names_it = [&](const lake::Condition& condition) { return is_named_by(condition, column); };
     return (request.anywhere && !column.has_default && !column.generated) ||
@@ -113,8 +114,10 @@ std::string RowEvents::json_of(const Column& column, std::string_view cell) {
 // Where a column has rounded a value, the misfit is the original.
 RowEvents::Parts RowEvents::parts_of(StoredRows::Cells cells) {
   Parts parts;
-  for (std::size_t i = 0; i < cells.size(); ++i)
+  for (std::size_t i = 0; i < cells.size(); ++i) {
     if (cells[i] && roles_[i] != Role::field) parts.cells[roles_[i]] = *cells[i];
+    parts.has_window |= cells[i] && columns_[i].name == window_column;
+  }
   json_.clear(parts.cells[Role::misfits].size(), 1);
   std::vector<Field> misfits;
   if (!parts.cells[Role::misfits].empty() && !json_.read(parts.cells[Role::misfits], misfits)) misfits.clear();
@@ -123,7 +126,7 @@ RowEvents::Parts RowEvents::parts_of(StoredRows::Cells cells) {
   for (std::size_t i = 0; i < cells.size(); ++i)
     if (cells[i] && roles_[i] == Role::field && std::ranges::count(misfits, columns_[i].name, &Field::name) == 0)
       value.raw(columns_[i].name, json_of(columns_[i], *cells[i]));
-  parts.value = is_wrapped_ ? json::Builder().raw("payload", value.json()).json() : value.json();
+  parts.value = form_.is_wrapped ? json::Builder().raw("payload", value.json()).json() : value.json();
   return parts;
 }
 
@@ -140,7 +143,8 @@ void RowEvents::add(StoredRows::Cells cells, lake::Schema& schema, lake::Rows& r
   lake::Event event{.at_ms = stored_time(parts.cells[Role::timestamp]).value_or(-1), .key = {}, .value = parts.value};
   event.headers = headers;
   if (parts.cells.contains(Role::key)) event.key = parts.cells[Role::key];
-  const lake::QueryResult result;
+  lake::QueryResult result{.query = "?"};  // No verdict rests on its name.
+  if (form_.is_corrected && parts.has_window) result.window_ms = event.at_ms;
   maker_.add(event, schema, rows, has_results_ ? &result : nullptr);
 }
 

@@ -10,9 +10,11 @@ namespace edgelog::connect {
 
 class RowEvents {
  public:
-  // `is_wrapped`: the records had Kafka Connect's envelope, and requests name their fields as payload.NAME.
-  RowEvents(const Description& table, const TableRules& rules, const std::vector<lake::Request>& requests,
-            bool is_wrapped);
+  struct Form {
+    bool is_wrapped = false;    // The records had Kafka Connect's envelope, and requests name fields as payload.NAME.
+    bool is_corrected = false;  // The sink still applies a query's corrections to the table.
+  };
+  RowEvents(const Description& table, const TableRules& rules, const std::vector<lake::Request>& requests, Form form);
 
   // Those that the verdict on a row can depend on.
   const std::vector<Column>& columns() const { return columns_; }
@@ -28,6 +30,7 @@ class RowEvents {
   struct Parts {
     std::map<Role, std::string_view> cells;
     std::string value;
+    bool has_window = false;
   };
   std::optional<Role> role_of(const Column& column, const Description& table, const TableRules& rules) const;
   bool is_named_by(const lake::Condition& condition, const Column& column) const;
@@ -35,7 +38,7 @@ class RowEvents {
   std::string json_of(const Column& column, std::string_view cell);
   Parts parts_of(StoredRows::Cells cells);
 
-  const bool is_wrapped_;
+  const Form form_;
   const std::string key_column_, misfits_column_;
   bool has_results_ = false;
   std::vector<Column> columns_;

@@ -133,9 +133,11 @@ std::vector<lake::Request> SinkErasures::take_due(Task& task, bool undoes) const
   return due;
 }
 
-TableErasure SinkErasures::erasure_in(const SearchedTable& table, const std::vector<lake::Request>& due,
-                                      bool undoes) const {
-  TableErasure erasure{table, due, {}, sink_.is_wrapped};
+TableErasure SinkErasures::erasure_in(const SearchedTable& table, bool is_present,
+                                      const std::vector<lake::Request>& due, bool undoes) const {
+  const auto has = [&](const char* name) { return std::ranges::contains(table.description.columns, name, &Column::name); };
+  const bool is_corrected = is_present && has(window_column) && (sink_.is_latest || has(query_column));
+  TableErasure erasure{table, due, {}, {sink_.is_wrapped, is_corrected}};
   if (undoes) return erasure;
   for (const std::string& topic : table.other_topics)
     erasure.of_other_topics.push_back(of_version(requests_.of_topic(topic), lake::everywhere_version));
@@ -149,10 +151,11 @@ Status SinkErasures::erase(Task& task, bool undoes) {
   for (const lake::Request& request : due) obeyed.push_back({request.id});
   bool has_searched = false;
   for (const SearchedTable& table : task.tables) {
-    const bool restores = undoes && sink_.is_latest && table.name == task.reports.front().table;
+    const bool is_present = table.name == task.reports.front().table;
+    const bool restores = undoes && sink_.is_latest && is_present;
     // A table of latest rows has never taken imported history, except replayed events, which it marks.
     if (restores && !std::ranges::contains(table.description.columns, import_column, &Column::name)) continue;
-    TableEraser eraser(*sink_.store, erasure_in(table, due, undoes), [this] { return !stop_; });
+    TableEraser eraser(*sink_.store, erasure_in(table, is_present, due, undoes), [this] { return !stop_; });
     has_searched |= eraser.has_work();
     for (ops::SinkReport& report : task.reports) report.is_busy = has_searched;
     if (eraser.has_work()) static_cast<void>(publish(task));  // The rows must go even if nobody can be told.

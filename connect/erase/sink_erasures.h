@@ -41,7 +41,7 @@ class SinkErasures final : public Erasures {
   Status obey_in_tables(Task& task);
   std::vector<lake::Request> take_due(Task& task, bool undoes) const;
   Status erase(Task& task, bool undoes);
-  TableErasure erasure_in(const SearchedTable& table, const std::vector<lake::Request>& due, bool undoes) const;
+  TableErasure erasure_in(const SearchedTable& table, bool is_present, const std::vector<lake::Request>& due, bool undoes) const;
   Status note(Task& task, const std::vector<ops::ObeyedRequest>& obeyed, bool is_stored);
   Status publish(const Task& task);
 

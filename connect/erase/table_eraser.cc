@@ -34,7 +34,8 @@ TableEraser::TableEraser(TableStore& store, const TableErasure& erasure, std::fu
       vanished_columns_(erasure.table.vanished_columns),
       requests_(erasure.requests),
       going_on_(std::move(going_on)),
-      events_(erasure.table.description, erasure.table.rules, all_requests_of(erasure), erasure.is_wrapped),
+      is_corrected_(erasure.form.is_corrected),
+      events_(erasure.table.description, erasure.table.rules, all_requests_of(erasure), erasure.form),
       by_value_(erasures_of(requests_, true)),
       by_time_(erasures_of(requests_, false)) {
   for (const auto& requests : erasure.of_other_topics) of_other_topics_.emplace_back(erasures_of(requests, false));
@@ -49,7 +50,7 @@ void TableEraser::judge(Page& page, Search& search) {
   for (lake::Eraser& other : of_other_topics_)
     std::ranges::transform(by_all, other.find(page.schema.columns(), page.rows), by_all.begin(), std::ranges::min);
   for (std::size_t row = 0; row < page.rows.count; ++row) {
-    search.undated += static_cast<int>(by_value[row] == named && by_time[row] != named);
+    search.undated += static_cast<int>(by_value[row] == named && by_time[row] != named && !is_corrected_);
     search.shared += static_cast<int>(by_time[row] == named && by_all[row] != named);
     if (by_all[row] != named) continue;
     search.is_cut = search.bytes >= fingerprint_bytes_max;

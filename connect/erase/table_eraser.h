@@ -14,7 +14,7 @@ struct TableErasure {
   // The requests of each other topic that the table has rows of. A row does not say where it came from, so it goes
   // only if each topic's requests name it.
   std::vector<std::vector<lake::Request>> of_other_topics = {};
-  bool is_wrapped = false;
+  RowEvents::Form form = {};
 };
 
 class TableEraser {
@@ -48,6 +48,7 @@ class TableEraser {
   const std::set<std::string>& vanished_columns_;
   const std::vector<lake::Request>& requests_;
   const std::function<bool()> going_on_;
+  const bool is_corrected_;
   RowEvents events_;
   lake::Eraser by_value_, by_time_;
   std::deque<lake::Eraser> of_other_topics_;

@@ -103,6 +103,8 @@ void read_periods(JsonTree& tree, const JsonTree::Object& root, Request& request
   if (root.has("from_ms")) request.from = WallMillis{tree.integer(root, "from_ms")};
   if (root.has("to_ms")) request.to = WallMillis{tree.integer(root, "to_ms")};
   if (root.has("results_ms")) request.results = span_in(tree, tree.text(root, "results_ms"));
+  if (request.results && root.has("open_from_ms"))
+    request.results->open_from = WallMillis{tree.integer(root, "open_from_ms")};
   if (tree.integer(root, "version") == replacement_version) request.replaced = replaced_in(tree, root);
 }
 
@@ -159,6 +161,7 @@ std::string encode(const Request& request) {
   if (request.to) json.integer("to_ms", request.to->value());
   if (request.results)
     json.array("results_ms", {std::to_string(request.results->back_ms), std::to_string(request.results->window_ms)});
+  if (request.results && request.results->open_from) json.integer("open_from_ms", request.results->open_from->value());
   if (request.replaced)
     json.text("import", request.replaced->import).array("periods_ms", period_numbers(*request.replaced));
   json.array("conditions", conditions).raw("first_records", landmarks_json(request.first_records));

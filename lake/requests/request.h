@@ -40,6 +40,9 @@ inline constexpr std::int64_t span_ms_max = std::int64_t{1} << 48;
 struct ResultSpan {
   std::int64_t back_ms = 0;
   std::int64_t window_ms = 0;  // 0 if the results have no window, or state its end themselves.
+  // Windows that start here or later may get later events, and their query takes the erased ones out. So of these, the
+  // request covers only the results that were written before it.
+  std::optional<WallMillis> open_from = {};
 };
 
 // Of a request that names an import by its header. A worker before 0.8 would find no row, and call that done.

@@ -33,10 +33,13 @@ Finding reason_for_loose(std::span<const Finding> findings) {
 
 }  // namespace
 
-bool Reach::has(const Rows& rows, std::size_t row) const {
-  if (all_rows) return true;
+bool Reach::has_written(const Rows& rows, std::size_t row) const {
   const auto partition = static_cast<std::size_t>(rows.cell(fixed::partition, row).value_or(-1));
-  if (partition < ends.size() && rows.cell(fixed::offset, row) < ends[partition]) return true;
+  return all_rows || (partition < ends.size() && rows.cell(fixed::offset, row) < ends[partition]);
+}
+
+bool Reach::has(const Rows& rows, std::size_t row) const {
+  if (has_written(rows, row)) return true;
   // A time before 2000 comes from a clock that was never set, and says nothing of when the event happened.
   constexpr std::int64_t year_2000_ms = 946'684'800'000;
   const std::int64_t arrival_ms = rows.cell(fixed::arrival_time, row).value_or(0) / 1000;
@@ -51,18 +54,28 @@ Eraser::Eraser(std::vector<Erasure> erasures) : erasures_(std::move(erasures)) {
     }
 }
 
-// Offsets say nothing of a result: it may be computed at any time, and into a topic that was restored or created again.
+bool Eraser::is_from_before(const Erasure& erasure, const Rows& rows, std::size_t row, bool is_result) const {
+  const Request& request = erasure.request;
+  const ResultSpan span = request.results.value_or(ResultSpan{});
+  const std::int64_t time_ms = rows.cell(fixed::event_time, row).value_or(0) / 1000;
+  if (span.open_from && time_ms >= span.open_from->value() && results_.is_replaceable(rows, row))
+    return erasure.reach.has_written(rows, row);
+  if (erasure.reach.has(rows, row)) return true;
+  // Offsets say nothing of an import or a refill, which may bring the same past again.
+  if (time_ms <= request.made.value() &&
+      (results_.has_import_header(rows, row) || results_.has_refill_header(rows, row)))
+    return true;
+  // Nor of a result: it may be computed at any time, and into a topic that was restored or created again.
+  const WallMillis until{request.made.value() + (span.open_from ? 0 : span.back_ms)};
+  return is_result && Reach{.arrived_by = until}.has(rows, row);
+}
+
 bool Eraser::applies(const Erasure& erasure, const Rows& rows, std::size_t row) const {
   const Request& request = erasure.request;
   const bool is_result = request.results || results_.has_query_header(rows, row);
+  if (!is_from_before(erasure, rows, row, is_result)) return false;
   const ResultSpan span = request.results.value_or(ResultSpan{});
-  const Reach earlier_events{.arrived_by = WallMillis{request.made.value() + span.back_ms}};
-  // Nor do they say anything of an import or a refill, which may bring the same past again.
   const auto time_us = rows.cell(fixed::event_time, row);
-  const bool is_earlier_history = time_us.value_or(0) / 1000 <= request.made.value() &&
-                                  (results_.has_import_header(rows, row) || results_.has_refill_header(rows, row));
-  if (!erasure.reach.has(rows, row) && !is_earlier_history && !(is_result && earlier_events.has(rows, row)))
-    return false;
   if (!request.from && !request.to) return true;
   if (!time_us) return false;
   const std::int64_t start = *time_us / 1000;

@@ -14,13 +14,15 @@
 namespace edgelog::lake {
 
 // The events to which a request applies. The others are later events, or those of a later topic. Beyond its reach, a
-// request applies to every result of a query that may rest on an event from before it.
+// request applies to every result that may rest on an event from before it, unless its query will correct it.
 struct Reach {
   bool all_rows = false;
   std::vector<std::int64_t> ends = {};        // By partition. It has the rows below these offsets,
   std::optional<WallMillis> arrived_by = {};  // and those that arrived by this time.
 
   bool has(const Rows& rows, std::size_t row) const;
+  // The same, whatever the row's time says.
+  bool has_written(const Rows& rows, std::size_t row) const;
 };
 
 struct Erasure {
@@ -57,6 +59,7 @@ class Eraser {
   };
   void search_column(std::size_t index, const Column& column, const Rows& rows, std::vector<Finding>& findings);
   void search_keys(const Rows& rows, std::vector<Finding>& findings);
+  bool is_from_before(const Erasure& erasure, const Rows& rows, std::size_t row, bool is_result) const;
   bool applies(const Erasure& erasure, const Rows& rows, std::size_t row) const;
   bool is_replaced(const Erasure& erasure, std::size_t term, const Rows& rows, std::size_t row) const;
   void note(Finding finding, const Rows& rows, std::vector<Finding>& findings) const;
