@@ -3,13 +3,13 @@
 #include <fmt/core.h>
 
 #include "cli/backup/stored_table.h"
-#include "cli/erase/rights.h"
+#include "erase/run/rights.h"
 #include "cloud-broker/access/records.h"
 #include "common/io/process.h"
 #include "common/record/check.h"
-#include "lake/requests/versions.h"
+#include "erase/request/versions.h"
 #include "ops/adapters/terminal.h"
-#include "ops/erase/finder.h"
+#include "erase/log/finder.h"
 #include "ops/kafka/undone.h"
 #include "ops/kafka/undone_entries.h"
 #include "ops/model/format.h"

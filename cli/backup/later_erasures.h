@@ -4,7 +4,7 @@
 #include "cli/backup/erasure_records.h"
 #include "cli/backup/present_log.h"
 #include "cloud-broker/restore/drivers/log_builder.h"
-#include "lake/requests/request.h"
+#include "erase/request/request.h"
 
 namespace edgelog::backup {
 

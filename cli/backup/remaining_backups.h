@@ -1,7 +1,7 @@
 #pragma once
 // What an erasure does about backups: it stores its request beside them, and lists them as copies that remain.
 #include "cli/backup/destination.h"
-#include "cli/erase/remains.h"
+#include "erase/run/remains.h"
 
 namespace edgelog::backup {
 

@@ -5,12 +5,12 @@
 #include "cli/backup/remaining_backups.h"
 #include "cli/commands/erase_command.h"
 #include "cli/commands/recovery.h"
-#include "cli/erase/sinks.h"
-#include "cli/erase/undated_letters.h"
+#include "erase/run/sinks.h"
+#include "erase/run/undated_letters.h"
 #include "common/text/replayed.h"
 #include "common/text/strings.h"
-#include "lake/requests/followed_field.h"
-#include "ops/erase/devices.h"
+#include "erase/request/followed_field.h"
+#include "erase/log/devices.h"
 #include "ops/model/losses.h"
 
 namespace edgelog::ops::cli {

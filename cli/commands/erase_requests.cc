@@ -12,8 +12,8 @@
 #include "common/sasl/scram.h"
 #include "common/text/iso8601.h"
 #include "common/text/strings.h"
-#include "lake/requests/followed_field.h"
-#include "lake/requests/versions.h"
+#include "erase/request/followed_field.h"
+#include "erase/request/versions.h"
 #include "ops/kafka/topics.h"
 
 namespace edgelog::ops::cli {

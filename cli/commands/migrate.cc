@@ -4,7 +4,7 @@
 #include "cli/commands/call.h"
 #include "cli/commands/commands.h"
 #include "cli/commands/consent.h"
-#include "cli/erase/logs.h"
+#include "erase/run/logs.h"
 #include "cli/import/admin_login.h"
 #include "cli/import/undo_rights.h"
 #include "cli/migrate/history.h"

@@ -1,6 +1,6 @@
 #pragma once
 // Whether a topic may take history, and who reads it.
-#include "lake/requests/request.h"
+#include "erase/request/request.h"
 #include "ops/kafka/topics.h"
 
 namespace edgelog::ops::importing {

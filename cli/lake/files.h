@@ -7,7 +7,7 @@
 #include <vector>
 
 #include "common/csv/writer.h"
-#include "lake/rows/eraser.h"
+#include "erase/match/eraser.h"
 #include "lake/settings/settings.h"
 
 namespace edgelog::ops::cli {

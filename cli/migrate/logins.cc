@@ -5,7 +5,7 @@
 #include <algorithm>
 #include <array>
 
-#include "cli/erase/rights.h"
+#include "erase/run/rights.h"
 #include "ops/kafka/write_denials.h"
 
 namespace edgelog::ops::migrating {

@@ -12,7 +12,7 @@
 #include "common/text/uncertain_time.h"
 #include "common/uplink/names.h"
 #include "ops/adapters/terminal.h"
-#include "ops/erase/finder.h"
+#include "erase/log/finder.h"
 #include "ops/kafka/scan.h"
 #include "ops/model/format.h"
 

@@ -10,7 +10,7 @@
 #include "connect/adapters/instance_id.h"
 #include "connect/adapters/postgres_changes.h"
 #include "connect/adapters/sqlite_cache.h"
-#include "connect/erase/sink_erasures.h"
+#include "erase/sink/sink_erasures.h"
 #include "connect/sink/sink.h"
 #include "connect/source/changes.h"
 #include "connect/source/source.h"

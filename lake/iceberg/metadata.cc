@@ -6,8 +6,8 @@
 #include <array>
 
 #include "common/text/numbers.h"
-#include "lake/requests/json_tree.h"
-#include "lake/requests/request.h"
+#include "lake/values/json_tree.h"
+#include "erase/request/request.h"
 #include "lake/rows/results.h"
 
 namespace edgelog::lake {

@@ -3,7 +3,7 @@
 #include "common/refill/lost_reads.h"
 #include "common/refill/resume.h"
 #include "lake/reader/batches.h"
-#include "lake/requests/request.h"
+#include "erase/request/request.h"
 #include "ops/kafka/epochs.h"
 
 namespace edgelog::ops {

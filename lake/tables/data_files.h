@@ -3,7 +3,7 @@
 #include <functional>
 
 #include "lake/iceberg/table.h"
-#include "lake/rows/eraser.h"
+#include "erase/match/eraser.h"
 #include "lake/tables/merge_plan.h"
 
 namespace edgelog::lake {

@@ -8,7 +8,7 @@
 
 #include "common/bucket/bucket.h"
 #include "common/rdkafka/writer.h"
-#include "lake/requests/request.h"
+#include "erase/request/request.h"
 #include "lake/writer/side_reader.h"
 
 namespace edgelog::lake {

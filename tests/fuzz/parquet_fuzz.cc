@@ -8,8 +8,8 @@
 #include "lake/parquet/encodings.h"
 #include "lake/parquet/reader.h"
 #include "lake/parquet/writer.h"
-#include "lake/requests/request.h"
-#include "lake/rows/eraser.h"
+#include "erase/request/request.h"
+#include "erase/match/eraser.h"
 #include "lake/rows/fixed_columns.h"
 #include "lake/rows/row_maker.h"
 
