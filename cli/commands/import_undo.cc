@@ -144,9 +144,12 @@ Status import_undo(Call& call) {
     call.concerned_sites.push_back(record.site);
     TRY(hide_import(call.cluster(), record));
   }
-  return EraseCommand(call).undo_imports(records,
-                                         {imports == 0 ? nothing : fmt::format("Undid {}.", what), events,
-                                          call.has("timeout") ? call.cluster().options().timeout : seconds(600)});
+  Lakes lakes(call.cluster());
+  erasing::Act act{call.cluster(), lakes, call.has("timeout") ? call.cluster().options().timeout : seconds(600)};
+  TRY(lakes.find(std::min<Duration>(act.timeout, seconds(10))));
+  TRY(request_undo(act, records));
+  erasing::Run run = run_of(call, act);
+  return finish_run(call, act, run, {.done = {imports == 0 ? nothing : fmt::format("Undid {}.", what)}}, events);
 }
 
 }  // namespace edgelog::ops::cli

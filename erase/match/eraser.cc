@@ -46,12 +46,17 @@ bool Reach::has(const Rows& rows, std::size_t row) const {
   return arrived_by && arrival_ms >= year_2000_ms && arrival_ms <= arrived_by->value();
 }
 
-Eraser::Eraser(std::vector<Erasure> erasures) : erasures_(std::move(erasures)) {
-  for (std::size_t i = 0; i < erasures_.size(); ++i)
-    for (std::size_t index = 0; const Condition& condition : erasures_[i].request.conditions) {
-      matcher_.add(erasures_[i].request, condition);
-      terms_.push_back({i, index++});
-    }
+Eraser::Eraser(std::vector<Erasure> erasures) {
+  erasures_.reserve(erasures.size());
+  for (Erasure& erasure : erasures) add(std::move(erasure));
+}
+
+void Eraser::add(Erasure erasure) {
+  for (std::size_t index = 0; const Condition& condition : erasure.request.conditions) {
+    matcher_.add(erasure.request, condition);
+    terms_.push_back({erasures_.size(), index++});
+  }
+  erasures_.push_back(std::move(erasure));
 }
 
 bool Eraser::is_from_before(const Erasure& erasure, const Rows& rows, std::size_t row, bool is_result) const {

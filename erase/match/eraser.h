@@ -35,6 +35,7 @@ class Eraser {
   enum class Match : unsigned char { none, loose, named };
 
   explicit Eraser(std::vector<Erasure> erasures);
+  void add(Erasure erasure);
 
   // Says of each row how it matches. `rows` have the fixed columns.
   std::vector<Match> find(const Columns& columns, const Rows& rows);

@@ -66,20 +66,23 @@ void Matcher::add(const Request& request, const Condition& condition) {
     lengths_.insert(length);
     by_salt_[request.salt][hash].emplace_back(terms_.size(), index++);
   }
-  terms_.push_back({text::lower_case(condition.field), request.version == 1,
-                    request.has_keys_below && is_path_field(asked_field(condition))});
+  const std::string name = text::lower_case(condition.field);
+  const auto field = static_cast<std::size_t>(std::ranges::find(fields_, name, &Field::name) - fields_.begin());
+  if (field == fields_.size()) fields_.push_back({name});
+  fields_[field].is_only_of_version_1 &= request.version == 1;
+  terms_.push_back({field, request.version == 1, request.has_keys_below && is_path_field(asked_field(condition))});
+  if (!hashed_.empty()) hashed_.clear();
 }
 
 void Matcher::use(const Columns& columns) {
-  for (Term& term : terms_) {
-    term.paths.clear();
-    for (const std::string& name : names_in_field(term.field)) add_paths_named(name, columns, term.paths);
+  for (Field& field : fields_) {
+    field.paths.clear();
+    for (const std::string& name : names_in_field(field.name)) add_paths_named(name, columns, field.paths);
   }
 }
 
 bool Matcher::wants_keys() const {
-  return std::ranges::any_of(terms_,
-                             [](const Term& term) { return !term.is_version_1 && term.paths.contains(key_path); });
+  return std::ranges::any_of(fields_, [](const Field& one) { return !one.is_only_of_version_1 && one.paths.contains(key_path); });
 }
 
 const Matcher::Terms& Matcher::terms_for(std::string_view spelling) {
@@ -93,8 +96,8 @@ const Matcher::Terms& Matcher::terms_for(std::string_view spelling) {
 }
 
 bool Matcher::is_named(std::size_t term, const Spot& spot) const {
-  if (!terms_[term].is_version_1) return terms_[term].paths.contains(spot.path);
-  return spot.wide_path.find("." + terms_[term].field + ".") != std::string::npos;
+  const Field& field = fields_[terms_[term].field];
+  return terms_[term].is_version_1 ? spot.wide_path.contains("." + field.name + ".") : field.paths.contains(spot.path);
 }
 
 void Matcher::match_number(const std::string& plain, const Spot& spot, Hits& hits) {
@@ -120,7 +123,7 @@ void Matcher::match_upper_keys(std::string_view text, const Spot& spot, Hits& hi
     const bool is_site = spot.path == key_path && end == text.find('/');
     for (const auto& [term, digest] : terms_for(text.substr(0, end)))
       if (terms_[term].has_keys_below && is_named(term, spot) &&
-          !(is_site && terms_[term].field.starts_with(device_path)))
+          !(is_site && fields_[terms_[term].field].name.starts_with(device_path)))
         hits.insert({term, true, spot.element, digest});
   }
 }

@@ -44,8 +44,12 @@ class Matcher {
 
  private:
   struct Term {
-    std::string field;  // In lower case, like the paths.
+    std::size_t field;  // Many requests name the same one.
     bool is_version_1, has_keys_below;
+  };
+  struct Field {
+    std::string name;  // In lower case, like the paths.
+    bool is_only_of_version_1 = true;
     std::set<std::string> paths = {};
   };
   // Where a value stands. A default one matches only loosely.
@@ -69,8 +73,9 @@ class Matcher {
   std::string unquoted(std::string_view token);
 
   std::vector<Term> terms_;
+  std::vector<Field> fields_;
   std::set<std::size_t> lengths_;
-  std::map<std::string, std::map<std::string, Terms>> by_salt_;  // And then by hash.
+  std::map<std::string, std::unordered_map<std::string, Terms>> by_salt_;  // And then by hash.
   std::unordered_map<std::string, Terms> hashed_;
   json::Reader json_;
 };

@@ -280,7 +280,8 @@ class QueryWait {
     const std::string& topic = query.link.to;
     if (!withdrawal_.import.empty())
       return query.progress.has_windows ? Ok{} : hide_imported_results(cluster_, topic, withdrawal_.import);
-    TRY(hide_retracted_results(cluster_, topic));
+    const auto ends = withdrawal_.ends.find(topic);
+    TRY(hide_replaced_results(cluster_, topic, ends == withdrawal_.ends.end() ? std::vector<std::int64_t>() : ends->second));
     if (query.progress.has_windows) return Ok{};
     const bool is_only_writer = std::ranges::count(lakes_.queries(), topic, &cli::QueryLink::to) == 1;
     const auto times =

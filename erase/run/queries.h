@@ -1,10 +1,6 @@
 #pragma once
 // The running queries' part of an erasure, or of an undone import. Queries follow edgelog.undone by themselves, and
-// compute their windows again. A command only has to tell them what a lake loses, and to wait for them:
-//
-//   TRY(list_lake_periods(cluster, lakes, requests));   // only for an erasure
-//   ...send the requests, list the places or mark the import, and wait for the lakes...
-//   const auto outcomes = await_queries(cluster, lakes, {topics}, timeout);
+// compute their windows again. A command only has to tell them what a lake loses, and to wait for them.
 #include "cli/lake/lakes.h"
 
 namespace edgelog::ops::erasing {
@@ -23,7 +19,7 @@ struct Withdrawal {
   std::vector<std::string> topics;              // of the events; those downstream may be among them
   std::int64_t from_ms = 0, to_ms = INT64_MAX;  // of an erasure with --from or --to
   std::string import = {};                      // the id of an undone import; empty for an erasure
-  std::int64_t imported_ms = 0;                 // when that import began
+  std::map<std::string, std::vector<std::int64_t>> ends = {};  // of each topic, when it got its request
 };
 
 struct QueryOutcome {
@@ -43,8 +39,8 @@ struct QueryOutcome {
 };
 
 // Waits for each query that reads the topics, also as a table or down a chain, for `timeout` in all, and shows its
-// progress. It gives up early on a query that no instance runs. It also hides the results that a query has retracted,
-// with their retractions, since the key may be the erased value, and those that a query without windows has made of
+// progress. It gives up early on a query that no instance runs. It also hides the results that a query has retracted or
+// corrected, since they may have the erased value, and those that a query without windows has made of
 // the events (queries_results.h). Repeating it changes nothing.
 Result<std::vector<QueryOutcome>> await_queries(Cluster& cluster, cli::Lakes& lakes, const Withdrawal& withdrawal,
                                                 Duration timeout);

@@ -4,6 +4,7 @@
 
 #include "common/text/event_columns.h"
 #include "common/text/history.h"
+#include "common/text/relayed.h"
 #include "ops/adapters/terminal.h"
 #include "erase/log/finder.h"
 #include "ops/model/format.h"
@@ -46,6 +47,11 @@ std::string identity_of_result(const EventView& record) {
   if (relay.empty() && !task.empty() && value.starts_with(R"({"window_start_ms":)"))
     window = value.substr(0, value.find_first_of(",}"));
   return window.empty() ? "" : fmt::format("{} {} {} {}", record.partition.value(), task, window, record.key());
+}
+
+bool is_first_row(const EventView& record) {
+  const auto relayed = text::read_relay_header(record.header(text::relay_header));
+  return relayed ? relayed->row == 0 : text::number_in<std::uint32_t>(record.header("edgelog.row")) == 0;
 }
 
 text::EventTimes times_of_record(const EventView& record) {
@@ -128,18 +134,22 @@ class DerivedResults {
 
 }  // namespace
 
-Status hide_retracted_results(Cluster& cluster, const std::string& topic) {
-  std::map<std::string, std::int64_t> retracted_at;  // by identity
+Status hide_replaced_results(Cluster& cluster, const std::string& topic, const std::vector<std::int64_t>& since) {
+  std::map<std::string, std::int64_t> void_until;  // by identity
   TRY(visit_whole_topic(cluster, topic, [&](const EventView& record) {
-    if (record.value().ends_with(R"(,"retracted":true})") && !record.header("edgelog.again").empty())
-      retracted_at[identity_of_result(record)] = record.offset;
+    if (record.header("edgelog.again").empty()) return;
+    const auto partition = static_cast<std::size_t>(record.partition.value());
+    if (record.value().ends_with(R"(,"retracted":true})"))
+      void_until[identity_of_result(record)] = record.offset + 1;
+    else if (partition < since.size() && record.offset >= since[partition] && is_first_row(record))
+      void_until[identity_of_result(record)] = record.offset;
   }));
-  retracted_at.erase("");
-  if (retracted_at.empty()) return Ok{};
+  void_until.erase("");
+  if (void_until.empty()) return Ok{};
   ErasedPlaces places;
   TRY(visit_whole_topic(cluster, topic, [&](const EventView& record) {
-    const auto found = retracted_at.find(identity_of_result(record));
-    if (found != retracted_at.end() && record.offset <= found->second)
+    const auto found = void_until.find(identity_of_result(record));
+    if (found != void_until.end() && record.offset < found->second)
       places.insert({record.partition.value(), record.offset, record.time_ms});
   }));
   return hide_void_results(cluster, topic, places);

@@ -5,8 +5,9 @@
 
 namespace edgelog::ops::erasing {
 
-// Hides each retraction with edgelog.again, and the results that it retracts. That changes no window's outcome.
-Status hide_retracted_results(Cluster& cluster, const std::string& topic);
+// Hides each retraction with edgelog.again and the results that it retracts, and those that a correction with that
+// header has replaced at the offsets `since` or later. That changes no window's outcome.
+Status hide_replaced_results(Cluster& cluster, const std::string& topic, const std::vector<std::int64_t>& since);
 // Hides what a query without windows has made of an import.
 Status hide_imported_results(Cluster& cluster, const std::string& topic, const std::string& import);
 

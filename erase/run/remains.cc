@@ -5,7 +5,9 @@
 #include <algorithm>
 
 #include "common/uplink/commands.h"
+#include "erase/request/followed_field.h"
 #include "ops/adapters/terminal.h"
+#include "ops/model/losses.h"
 #include "ops/kafka/deleted.h"
 #include "ops/kafka/topics.h"
 #include "ops/model/format.h"
@@ -55,24 +57,6 @@ void add_deleted_histories(Cluster& cluster, const std::vector<std::string>& top
            Remainder::End::by_itself, "until " + minute_text(history.until_ms), history.until_ms});
 }
 
-}  // namespace
-
-std::string minute_text(std::int64_t time_ms) { return local_time_text(time_ms).substr(0, 16); }
-
-Remainder remainder_in_log(Cluster& cluster, const std::string& topic, std::int64_t events) {
-  return until_retention(
-      cluster,
-      fmt::format("{} in the log of {}{}, which Kafka clients still get", plural(events, "hidden event"), topic,
-                  is_tiered(cluster, topic) ? " and its bucket" : ""),
-      topic);
-}
-
-Remainder remainder_in_lake_copy(const std::string& url) {
-  if (url.find("/.replaced-") != std::string::npos)
-    return {"The table that was set aside in " + url, Remainder::End::by_step, "delete that folder"};
-  return {"The lake's copy in " + url, Remainder::End::by_step, "let its backup or `edgelog lake copy` run again"};
-}
-
 Remainders remainders_in_buckets(Cluster& cluster, const cli::Lakes& lakes, const std::vector<std::string>& topics) {
   Remainders remainders;
   add_deleted_histories(cluster, topics, remainders);
@@ -85,6 +69,7 @@ Remainders remainders_in_buckets(Cluster& cluster, const cli::Lakes& lakes, cons
   return remainders;
 }
 
+// What sites, alarms and commands keep of events that were not imported.
 Remainders remainders_of_live_events(Cluster& cluster) {
   using enum Remainder::End;
   Remainders remainders;
@@ -102,6 +87,7 @@ Remainders remainders_of_live_events(Cluster& cluster) {
   return remainders;
 }
 
+// The user's own files, from which `edgelog apply` or a query would bring a name back.
 Remainders remainders_in_files(Cluster& cluster, const cli::Lakes& lakes, bool names_devices) {
   Remainders remainders;
   if (names_devices && cluster.topic(pipeline::topic))
@@ -116,5 +102,56 @@ Remainders remainders_in_files(Cluster& cluster, const cli::Lakes& lakes, bool n
                           Remainder::End::by_step, "remove it from that file"});
   return remainders;
 }
+
+class OtherCopies final : public Store {
+ public:
+  explicit OtherCopies(const Act& act) : act_(act) {}
+
+  void add_remains(Outcome& outcome) override {
+    outcome.remainders.append_range(remainders_in_buckets(act_.cluster, act_.lakes, act_.topics));
+    if (!act_.is_erasure()) return;
+    const std::vector<lake::Condition>& conditions = act_.requests.front().conditions;
+    const auto names_site = [](const lake::Condition& one) { return text::lower_case(one.field) == "site"; };
+    if (std::ranges::any_of(conditions, names_site))
+      outcome.add_step("The site's name, labels and losses",
+                       "`edgelog agent forget` closes the site; its name and the record of its losses stay");
+    outcome.remainders.append_range(
+        remainders_in_files(act_.cluster, act_.lakes, std::ranges::all_of(conditions, lake::is_met_in_key)));
+    outcome.remainders.append_range(remainders_of_live_events(act_.cluster));
+  }
+
+ private:
+  const Act& act_;
+};
+
+}  // namespace
+
+std::string minute_text(std::int64_t time_ms) { return local_time_text(time_ms).substr(0, 16); }
+
+Remainder remainder_in_log(Cluster& cluster, const std::string& topic, std::int64_t events) {
+  return until_retention(
+      cluster,
+      fmt::format("{} in the log of {}{}, which Kafka clients still get", plural(events, "hidden event"), topic,
+                  is_tiered(cluster, topic) ? " and its bucket" : ""),
+      topic);
+}
+
+std::string step_for_results(const std::string& topic) {
+  return fmt::format("if a column names this person, repeat the command for {} with that column in --where", topic);
+}
+
+std::string step_for_loose_matches(const Act& act, const std::string& topic) {
+  if (act.carrying.contains(topic)) return step_for_results(topic) + ", or with --anywhere";
+  return fmt::format("if they are this person's, repeat the command for {} with --anywhere", topic);
+}
+
+std::vector<std::string> unnamed_letter_topics(const Act& act) {
+  std::vector<std::string> names;
+  for (const Topic& topic : act.cluster.topics())
+    if (is_dead_letter_topic(topic.name) && !std::ranges::contains(act.topics, topic.name)) names.push_back(topic.name);
+  return names;
+}
+
+std::unique_ptr<Store> store_of_other_copies(const Act& act) { return std::make_unique<OtherCopies>(act); }
 
 }  // namespace edgelog::ops::erasing

@@ -130,10 +130,6 @@ std::vector<std::string> sentences_on_columns(const CarryingColumns& columns) {
   return sentences;
 }
 
-std::string step_for_results(const std::string& topic) {
-  return fmt::format("if a column names this person, repeat the command for {} with that column in --where", topic);
-}
-
 Remainders remainders_of_former_queries(Cluster& cluster, const std::vector<cli::QueryLink>& queries,
                                         const std::vector<std::string>& erased_topics) {
   Remainders remainders;

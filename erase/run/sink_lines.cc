@@ -24,36 +24,40 @@ ObeyedRequest total_of(const std::vector<SinkReport>& reports, const std::vector
   return total;
 }
 
-void add_own_table_lines(const SinkReport& report, const ObeyedRequest& total, bool is_undo, SinkOutcomes& outcomes) {
+void add_own_table_lines(const SinkReport& report, const ObeyedRequest& total, bool is_undo, Outcome& outcome) {
   std::vector<std::string> names = report.former_tables;
   if (report.target == SinkReport::Target::own_table) names.insert(names.begin(), report.table);
   if (names.empty()) return;
   const bool are_several = names.size() > 1;
   const std::string table =
       fmt::format("table{} {} of the sink {}", are_several ? "s" : "", joined(names), report.sink);
-  const auto add = [&](std::string copy, std::string step) {
-    outcomes.remainders.push_back({std::move(copy), Remainder::End::by_step, std::move(step)});
-  };
-  outcomes.rows += total.rows;
-  if (total.rows > 0) outcomes.done.push_back(fmt::format("Erased {} from {}.", plural(total.rows, "row"), table));
+  outcome.rows += total.rows;
+  if (total.rows > 0) outcome.done.push_back(fmt::format("Erased {} from {}.", plural(total.rows, "row"), table));
   if (total.undated > 0)
-    add(fmt::format("{} in {} with the value, but a time that is later or unknown", plural(total.undated, "row"),
+    outcome.add_step(fmt::format("{} in {} with the value, but a time that is later or unknown", plural(total.undated, "row"),
                     table),
         "if they are this person's, delete them there");
   if (total.shared > 0)
-    add(fmt::format("{} in {} that may come from {}", plural(total.shared, "row"), table, joined(report.other_topics)),
+    outcome.add_step(fmt::format("{} in {} that may come from {}", plural(total.shared, "row"), table, joined(report.other_topics)),
         "repeat the command for all topics of that table");
   if (!total.vanished.empty())
-    add(fmt::format("Any such rows in {} from before the column {} vanished", table, total.vanished),
+    outcome.add_step(fmt::format("Any such rows in {} from before the column {} vanished", table, total.vanished),
         "if you have renamed that column, delete them there");
   else if (total.rows == 0 && !total.lacks.empty())
-    add(fmt::format("Any such rows in {} without the column {}", table, total.lacks),
+    outcome.add_step(fmt::format("Any such rows in {} without the column {}", table, total.lacks),
         is_undo ? "if a version before 0.10 or a sink without add_columns has copied the import, delete them by site "
                   "and event_time"
                 : "if you have renamed that column, delete them there");
   if (!is_undo && !report.files_step.empty())
-    add(fmt::format("Bytes of deleted rows in the database's files for {}", table),
+    outcome.add_step(fmt::format("Bytes of deleted rows in the database's files for {}", table),
         (are_several ? "for each table, " : "") + report.files_step);
+}
+
+// A table of latest rows takes no imports.
+bool may_have_both_versions(const SinkReport& report, const ObeyedRequest& total) {
+  if (report.is_latest) return false;
+  return report.target == SinkReport::Target::owners_table || total.shared + total.undated > 0 ||
+         !total.lacks.empty() || !total.vanished.empty();
 }
 
 std::string step_for(const SinkReport& report, const lake::Request& request) {
@@ -77,18 +81,23 @@ bool has_obeyed(const SinkReport& report, const lake::Request& request) {
 }
 
 void add_sink_lines(const std::vector<SinkReport>& reports, const std::vector<lake::Request>& requests,
-                    bool undoes_replay, SinkOutcomes& outcomes) {
+                    bool undoes_replay, Outcome& outcome) {
   const SinkReport& report = reports.front();
   const bool is_undo = requests.front().version == lake::undo_version;
-  const std::size_t lines = outcomes.done.size() + outcomes.remainders.size();
-  add_own_table_lines(report, total_of(reports, requests), is_undo, outcomes);
-  for (const auto& [what, step] : report.copies) outcomes.remainders.push_back({what, Remainder::End::by_step, step});
+  const std::size_t lines = outcome.done.size() + outcome.remainders.size();
+  const ObeyedRequest total = total_of(reports, requests);
+  if (requests.front().replaced && may_have_both_versions(report, total)) {
+    outcome.rows += total.rows;
+    return outcome.doubled.push_back(fmt::format("table {} of the sink {}", report.table, report.sink));
+  }
+  add_own_table_lines(report, total, is_undo, outcome);
+  for (const auto& [what, step] : report.copies) outcome.add_step(what, step);
   const bool has_skipped_import = report.target == SinkReport::Target::webhook && is_undo && !undoes_replay;
   if (report.target != SinkReport::Target::own_table && !has_skipped_import)
-    outcomes.remainders.push_back({fmt::format("What the sink {} has copied of {}", report.sink, report.topic),
-                                   Remainder::End::by_step, step_for(report, requests.front())});
-  if (lines == outcomes.done.size() + outcomes.remainders.size())
-    outcomes.done.push_back(fmt::format("The sink {} has none of these events of {}.", report.sink, report.topic));
+    outcome.add_step(fmt::format("What the sink {} has copied of {}", report.sink, report.topic),
+                     step_for(report, requests.front()));
+  if (lines == outcome.done.size() + outcome.remainders.size())
+    outcome.checked.push_back(fmt::format("The sink {} has none of these events of {}.", report.sink, report.topic));
 }
 
 }  // namespace edgelog::ops::erasing

@@ -40,32 +40,30 @@ Result<std::int64_t> count_doubtful(Cluster& cluster, const std::string& topic, 
 std::string step_for_letters(const std::string& topic) {
   return fmt::format(
       "if `edgelog consume {0}` shows that they are this person's, repeat the command for {0} alone, without --from "
-      "and "
-      "--to",
+      "and --to",
       topic);
 }
 
 }  // namespace
 
-Result<SparedLetters> find_spared_letters(Cluster& cluster, std::vector<lake::Request> requests) {
+Status add_spared_letters(Cluster& cluster, std::vector<lake::Request> requests, Outcome& outcome) {
   const std::int64_t from_ms = requests.front().from.value_or(WallMillis{0}).value();
   for (lake::Request& request : requests) request.from = request.to = std::nullopt;
-  SparedLetters spared;
   for (const Topic& topic : std::vector(cluster.topics())) {
     if (!is_dead_letter_topic(topic.name)) continue;
     const auto found = TAKE(search_letters(cluster, topic.name, requests));
     const auto doubtful = TAKE(count_doubtful(cluster, topic.name, found.undated, from_ms));
     if (doubtful > 0)
-      spared.failures.push_back(
+      outcome.failures.push_back(
           fmt::format("{} in {} with the value may be from the period, since only a mapping can read their time: run "
                       "`edgelog replay` first, or {}",
                       plural(doubtful, "dead letter"), topic.name, step_for_letters(topic.name)));
     if (const std::int64_t others = std::ssize(found.shown) - doubtful; others > 0)
-      spared.remainders.push_back({fmt::format("{} in {} with the value, but a time outside the period",
+      outcome.remainders.push_back({fmt::format("{} in {} with the value, but a time outside the period",
                                                plural(others, "dead letter"), topic.name),
                                    Remainder::End::by_step, step_for_letters(topic.name)});
   }
-  return spared;
+  return Ok{};
 }
 
 }  // namespace edgelog::ops::erasing

@@ -4,12 +4,8 @@
 
 namespace edgelog::ops::erasing {
 
-struct SparedLetters {
-  Remainders remainders;              // a line for each topic whose letters state no time, or one outside the period
-  std::vector<std::string> failures;  // a clause for each topic whose letters may state one within it
-};
-
-// The dead letters that only the period of these requests has spared. Call it after hiding.
-Result<SparedLetters> find_spared_letters(Cluster& cluster, std::vector<lake::Request> requests);
+// Lists the dead letters that only the period of these requests has spared. One that may state a time within it is a
+// failure. Call it after hiding.
+Status add_spared_letters(Cluster& cluster, std::vector<lake::Request> requests, Outcome& outcome);
 
 }  // namespace edgelog::ops::erasing

@@ -22,7 +22,7 @@ bool holds_numbers(Type type) {
 
 RowEvents::RowEvents(const Description& table, const TableRules& rules, const std::vector<lake::Request>& requests,
                      Form form)
-    : form_(form), key_column_(rules.key), misfits_column_(rules.misfits) {
+    : form_(form), key_column_(rules.key), timestamp_column_(rules.at), misfits_column_(rules.misfits) {
   has_results_ = std::ranges::count(table.columns, query_column, &Column::name) > 0 ||
                  std::ranges::any_of(requests, [](const lake::Request& one) { return one.results.has_value(); });
   for (const Column& column : table.columns) {
@@ -78,6 +78,7 @@ bool RowEvents::is_wanted(const Column& column, Role role, const std::vector<lak
 std::string RowEvents::lacked_by(const lake::Request& request) const {
   // Even a table that has this column may have older rows without it. A query corrects its results itself.
   if (is_undo(request)) return has_results_ ? "" : import_column;
+  if (request.replaced && !std::ranges::contains(roles_, Role::timestamp)) return timestamp_column_;
   for (const lake::Condition& condition : request.conditions) {
     const auto is_named = [&](const Column& column) { return is_named_by(condition, column); };
     const bool has_column = lake::is_met_in_key(condition) ? std::ranges::count(roles_, Role::key) > 0

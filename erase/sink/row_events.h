@@ -39,7 +39,7 @@ class RowEvents {
   Parts parts_of(StoredRows::Cells cells);
 
   const Form form_;
-  const std::string key_column_, misfits_column_;
+  const std::string key_column_, timestamp_column_, misfits_column_;
   bool has_results_ = false;
   std::vector<Column> columns_;
   std::vector<Role> roles_;

@@ -104,7 +104,10 @@ Status SinkErasures::obey_in_tables(Task& task) {
   const std::string& topic = task.reports.front().topic;
   const TableQuestion question{sink_.name, topic, sink_.table.empty() ? topic : sink_.table,
                                sink_.table.empty() ? std::vector{topic} : sink_.topics};
-  for (ops::SinkReport& report : task.reports) report.table = question.present_table;
+  for (ops::SinkReport& report : task.reports) {
+    report.table = question.present_table;
+    report.is_latest = sink_.is_latest;
+  }
   SinkTables found = TAKE(find_tables(*sink_.store, question));
   for (ops::SinkReport& report : task.reports) {
     if (found.is_present_owners) report.target = ops::SinkReport::Target::owners_table;

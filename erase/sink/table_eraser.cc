@@ -35,6 +35,9 @@ TableEraser::TableEraser(TableStore& store, const TableErasure& erasure, std::fu
       requests_(erasure.requests),
       going_on_(std::move(going_on)),
       is_corrected_(erasure.form.is_corrected),
+      has_unmarked_imports_(
+          std::ranges::any_of(requests_, [](const lake::Request& one) { return one.replaced.has_value(); }) &&
+          !std::ranges::contains(erasure.table.description.columns, import_column, &Column::name)),
       events_(erasure.table.description, erasure.table.rules, all_requests_of(erasure), erasure.form),
       by_value_(erasures_of(requests_, true)),
       by_time_(erasures_of(requests_, false)) {
@@ -50,7 +53,8 @@ void TableEraser::judge(Page& page, Search& search) {
   for (lake::Eraser& other : of_other_topics_)
     std::ranges::transform(by_all, other.find(page.schema.columns(), page.rows), by_all.begin(), std::ranges::min);
   for (std::size_t row = 0; row < page.rows.count; ++row) {
-    search.undated += static_cast<int>(by_value[row] == named && by_time[row] != named && !is_corrected_);
+    const bool is_known_later = is_corrected_ || (has_unmarked_imports_ && page.rows.cell(lake::fixed::arrival_time, row));
+    search.undated += static_cast<int>(by_value[row] == named && by_time[row] != named && !is_known_later);
     search.shared += static_cast<int>(by_time[row] == named && by_all[row] != named);
     if (by_all[row] != named) continue;
     search.is_cut = search.bytes >= fingerprint_bytes_max;

@@ -49,6 +49,7 @@ class TableEraser {
   const std::vector<lake::Request>& requests_;
   const std::function<bool()> going_on_;
   const bool is_corrected_;
+  const bool has_unmarked_imports_;  // The new rows of a replacement then differ from the old only by their later time.
   RowEvents events_;
   lake::Eraser by_value_, by_time_;
   std::deque<lake::Eraser> of_other_topics_;

@@ -1,6 +1,7 @@
 """Sinks obey `edgelog erase` and `edgelog import --undo`, and lose nobody else's row."""
 
 import json
+import re
 import sqlite3
 import time
 from contextlib import closing
@@ -251,6 +252,23 @@ def an_undone_import_leaves_the_table(world: Connectors, database: Database) -> 
     world.expect(lambda: numbers(database, 'anew'), [0, 3, 4])
 
 
+def a_replacement_fails_where_a_table_keeps_both_versions(world: Connectors, database: Database) -> None:
+    for topic in ('doors', 'gates'):
+        world.create(topic)
+    world.produce('doors', [entry(1, 'x')])
+    world.produce('gates', [entry(2, 'x', 'ams/gate')])
+    database.sql('CREATE TABLE owned (key text, n int, misfits text)')
+    sinks = sink(database, 'own', 'doors', table='own') + sink(database, 'last', 'doors', table='lasts', rows='latest')
+    sinks += sink(database, 'owned', 'doors', table='owned', add_columns=False)
+    world.worker(sinks + ''.join(sink(database, topic, topic, table='entries') for topic in ('doors', 'gates'))).start()
+    tables = 'own', 'owned', 'entries'
+    world.expect(lambda: [numbers(database, table) for table in (*tables, 'lasts')], [[1], [1], [1, 2], [1]])
+    file = write_text(world.folder / 'right.json', json.dumps({'time': EARLIER_MS, 'device': 'hall', 'n': 5, 'card': 'x'}) + '\n')
+    said = world.run('import', file, '--site', 'ams', '--topic', 'doors', '--replace', '--yes', code=1).stderr
+    assert re.findall(r'table (\w+) of the sink', said) in (['entries', 'owned'], ['owned', 'entries']), said
+    world.expect(lambda: [numbers(database, table) for table in tables], [[5], [1, 5], [1, 2, 5]])
+
+
 def a_shared_table_loses_a_row_only_once_each_topic_names_it(world: Connectors, database: Database) -> None:
     """Two sinks write it, and a row does not say which one did."""
     for n, topic in enumerate(('doors', 'gates')):
@@ -293,6 +311,7 @@ ALL = [
     a_wide_table_loses_its_row,
     a_sink_that_is_killed_while_it_erases_finishes_later,
     an_undone_import_leaves_the_table,
+    a_replacement_fails_where_a_table_keeps_both_versions,
     a_shared_table_loses_a_row_only_once_each_topic_names_it,
     a_result_leaves_its_table_and_its_window_stays,
 ]

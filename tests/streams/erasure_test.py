@@ -245,8 +245,8 @@ class Erasures(live.TestCase):
         eventually(Marked(self.stage, 'days').sums, {('ams/1', DAYS[0] + day * DAY): n for day, n in enumerate((3, 2, 1))})
         first, last = (datetime.fromtimestamp((DAYS[0] + hour * HOUR) / 1000, UTC).isoformat() for hour in (12, 28))
         self.edgelog('erase', 't', '--where', 'key=ams/1', '--from', first, '--to', last, '--yes')
-        left = {value['window_start_ms']: value.get('n') for _, value in self.shown('days')}
-        self.assertEqual(left, {DAYS[0] + day * DAY: n for day, n in enumerate((2, 1, 1))})
+        left = sorted((value['window_start_ms'], value.get('n')) for _, value in self.shown('days'))
+        self.assertEqual(left, [(DAYS[0] + day * DAY, n) for day, n in enumerate((2, 1, 1))])
 
     def test_a_window_that_has_lost_records_keeps_its_result_and_is_reported(self):
         self.stage.query('days', *COUNTS, 'window = "1d"')
