@@ -15,11 +15,6 @@
 namespace edgelog::ops::erasing {
 namespace {
 
-bool names_only_keys(const lake::Request& request) {
-  return request.version == lake::everywhere_version && !request.replaced &&
-         std::ranges::all_of(request.conditions, lake::is_met_in_key);
-}
-
 // Judges a key as if it were an event without fields.
 class KeyJudge {
  public:
@@ -85,6 +80,11 @@ Status read_device_list(Cluster& cluster, Registry& registry, std::set<std::stri
 }
 
 }  // namespace
+
+bool names_only_keys(const lake::Request& request) {
+  return request.version == lake::everywhere_version && !request.replaced &&
+         std::ranges::all_of(request.conditions, lake::is_met_in_key);
+}
 
 Result<ErasedDevices> find_erased_devices(Cluster& cluster, const std::vector<lake::Request>& requests) {
   ErasedDevices found;

@@ -6,6 +6,9 @@
 
 namespace edgelog::ops::erasing {
 
+// The list obeys no other request.
+bool names_only_keys(const lake::Request& request);
+
 struct ErasedDevices {
   std::vector<std::string> keys;
   std::vector<std::string> settings;  // The keys of the records with their names, rooms and intervals.

@@ -78,10 +78,14 @@ Result<lake::Reach> reach_of(Cluster& cluster, const lake::Request& request, con
 
 }  // namespace
 
+bool may_name_records_of(const std::string& topic, const lake::Request& request) {
+  return request.topic == topic || (!request.replaced && is_dead_letter_topic(topic));
+}
+
 std::vector<lake::Request> requests_for(const std::string& topic, const std::vector<lake::Request>& all) {
   std::vector<lake::Request> requests;
   for (const lake::Request& request : all)
-    if (request.topic == topic || (is_dead_letter_topic(topic) && !request.replaced)) requests.push_back(request);
+    if (may_name_records_of(topic, request)) requests.push_back(request);
   return requests;
 }
 
@@ -114,22 +118,39 @@ Result<std::vector<Range>> whole_log(Cluster& cluster, const std::string& topic)
 }
 
 Finder::Finder(const ClusterOptions& login, std::string topic, const std::vector<lake::Erasure>& erasures)
-    : topic_(std::move(topic)), erasures_(erasures), taken_back_(login) {}
+    : Finder(TakenBack(login), std::move(topic), erasures) {}
+
+Finder::Finder(TakenBack taken_back, std::string topic, const std::vector<lake::Erasure>& erasures)
+    : topic_(std::move(topic)), taken_back_(std::move(taken_back)) {
+  for (const lake::Erasure& erasure : erasures) add(erasure);
+}
+
+void Finder::add(const lake::Erasure& erasure) {
+  erasures_.push_back(erasure);
+  topics_with_requests_.insert(erasure.request.topic);
+  for (auto& [origin, eraser] : erasers_)
+    if (is_for(origin, erasure.request)) eraser.add(erasure);
+}
 
 // Letters of topics without a request share one origin, so that there are no more origins than requests.
 Finder::Origin& Finder::origin_named(const std::string& topic) {
-  const auto is_for = [](const std::string& name) {
-    return [&name](const lake::Erasure& erasure) { return erasure.request.topic == name; };
-  };
-  const std::string& name = topic.empty() || std::ranges::any_of(erasures_, is_for(topic)) ? topic : topic_;
+  const std::string& name = topic.empty() || topics_with_requests_.contains(topic) ? topic : topic_;
   if (const auto found = origins_.find(name); found != origins_.end()) return found->second;
-  Origin origin{{}, lake::Schema(lake::fixed_columns(), {})};
-  for (const lake::Erasure& erasure : erasures_) {
-    // A result's column is no field of a device's message.
-    const bool is_for_messages = name.empty() && std::ranges::none_of(erasure.request.conditions, lake::is_followed);
-    if (is_for_messages || is_for(name)(erasure) || is_for(topic_)(erasure)) origin.erasures.push_back(erasure);
-  }
-  return origins_.emplace(name, std::move(origin)).first->second;
+  return origins_.emplace(name, Origin{lake::Schema(lake::fixed_columns(), {})}).first->second;
+}
+
+// A result's column is no field of a device's message.
+bool Finder::is_for(const std::string& origin, const lake::Request& request) const {
+  return request.topic == origin || request.topic == topic_ ||
+         (origin.empty() && std::ranges::none_of(request.conditions, lake::is_followed));
+}
+
+lake::Eraser& Finder::eraser_for(const std::string& origin) {
+  const auto [entry, is_new] = erasers_.try_emplace(origin, std::vector<lake::Erasure>());
+  if (is_new)
+    for (const lake::Erasure& erasure : erasures_)
+      if (is_for(origin, erasure.request)) entry->second.add(erasure);
+  return entry->second;
 }
 
 void Finder::add(const EventView& record) {
@@ -228,10 +249,8 @@ Status Finder::judge(lake::Eraser& eraser, const lake::Columns& columns, const l
 }
 
 Status Finder::judge_waiting() {
-  for (auto& [name, origin] : std::exchange(origins_, {})) {
-    lake::Eraser eraser(std::move(origin.erasures));
-    TRY(judge(eraser, origin.schema.columns(), origin.rows, origin.candidates));
-  }
+  for (const auto& [name, origin] : std::exchange(origins_, {}))
+    TRY(judge(eraser_for(name), origin.schema.columns(), origin.rows, origin.candidates));
   return Ok{};
 }
 
@@ -260,7 +279,7 @@ Status Finder::search_late_rows(Cluster& cluster) {
     return Error{Code::timeout, "the lake of " + topic_ + " does not answer"};
   std::vector<std::size_t> columns(archive.columns().size());
   std::iota(columns.begin(), columns.end(), 0);
-  lake::Eraser eraser(erasures_);
+  lake::Eraser& eraser = eraser_for(topic_);
   for (const lake::DataFile& file : archive.files()) {
     const auto pieces = TAKE(archive.pieces(file));
     for (const lake::Piece& piece : pieces) {

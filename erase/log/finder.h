@@ -30,7 +30,8 @@ struct Found {
   ErasedPlaces undated = {};  // They are in `shown`, and may state a time that could not be read.
 };
 
-// The requests that can name records of this topic.
+bool may_name_records_of(const std::string& topic, const lake::Request& request);
+// Those that may.
 std::vector<lake::Request> requests_for(const std::string& topic, const std::vector<lake::Request>& all);
 // A request covers what arrived before it. It also covers the offsets below its ends, whose clock may have been wrong,
 // where the log still has its last record.
@@ -44,8 +45,8 @@ class Finder {
   Finder(const ClusterOptions& login, std::string topic, const std::vector<lake::Erasure>& erasures);
   // For a log without a running broker. The caller adds the records, and has them judged from time to time.
   // It cannot tell whose a refused message is, and leaves those to `edgelog watch`.
-  Finder(TakenBack taken_back, std::string topic, const std::vector<lake::Erasure>& erasures)
-      : topic_(std::move(topic)), erasures_(erasures), taken_back_(std::move(taken_back)) {}
+  Finder(TakenBack taken_back, std::string topic, const std::vector<lake::Erasure>& erasures);
+  void add(const lake::Erasure& erasure);
   void add(const EventView& record);
   Status judge_waiting();
 
@@ -54,6 +55,7 @@ class Finder {
   // Searches the topic's table through its catalog, for the late rows that requests of 0.9 have left there.
   Status search_late_rows(Cluster& cluster);
   const Found& found() const { return found_; }
+  Found take_found() { return std::exchange(found_, {}); }
 
  private:
   struct Candidate {
@@ -62,13 +64,14 @@ class Finder {
   };
   // The records that came from one topic, and wait to be judged.
   struct Origin {
-    std::vector<lake::Erasure> erasures;
     lake::Schema schema;
     lake::Rows rows = {};
     std::vector<Candidate> candidates = {};
   };
   static std::vector<Candidate> candidates_in(const lake::Rows& rows, AllLostRows lost, std::int64_t stored_ms);
   Origin& origin_named(const std::string& topic);
+  bool is_for(const std::string& origin, const lake::Request& request) const;
+  lake::Eraser& eraser_for(const std::string& origin);
   Status judge(lake::Eraser& eraser, const lake::Columns& columns, const lake::Rows& rows,
                const std::vector<Candidate>& candidates);
   Result<std::set<std::size_t>> covered_rows(const lake::Eraser& eraser, const lake::Columns& columns,
@@ -77,7 +80,9 @@ class Finder {
   void note_shown(const Candidate& candidate, std::string key);
 
   const std::string topic_;
-  const std::vector<lake::Erasure> erasures_;
+  std::vector<lake::Erasure> erasures_;
+  std::set<std::string> topics_with_requests_;
+  std::map<std::string, lake::Eraser> erasers_;  // by origin
   const TakenBack taken_back_;
   std::map<std::string, Origin> origins_;
   std::optional<TopicDevices> devices_;  // only with a running broker

@@ -21,19 +21,8 @@ constexpr std::string_view swept_prefix = "swept/";
 constexpr Duration devices_delay = seconds(10);
 constexpr Duration sweep_time_max = seconds(3), progress_period = seconds(30), lake_retry_period = seconds(60);
 
-std::string basis_of(const Topic& topic, const std::vector<lake::Request>& requests) {
-  std::uint64_t hash = fnv1a(as_text(topic.id));
-  for (const lake::Request& request : requests) hash = fnv1a(request.id, hash);
-  return fmt::format("{:016x}", hash);
-}
-
 // Readers know an undone import by its producer, unless its events were copied to another topic or cluster.
-std::vector<lake::Request> requests_to_sweep(const std::map<std::string, lake::Request>& stored) {
-  std::vector<lake::Request> requests;
-  for (const auto& [id, request] : stored)
-    if (request.version != lake::undo_version || request.repeated) requests.push_back(request);
-  return requests;
-}
+bool needs_sweep(const lake::Request& request) { return request.version != lake::undo_version || request.repeated; }
 
 }  // namespace
 
@@ -41,7 +30,9 @@ Status Sweeper::read_requests() {
   return requests_topic_.read_on([this](const EventView& record) {
     const std::string key(record.key());
     periods_.note(record);
-    requests_.erase(key);
+    if (lake::is_reply_key(key)) return true;
+    ++edition_;
+    if (requests_.erase(key) > 0 && record.value().empty()) searches_.clear();
     if (auto request = lake::decode_request(key, record.value(), WallMillis{record.time_ms}))
       requests_.emplace(key, std::move(*request));
     return true;
@@ -74,52 +65,80 @@ Status Sweeper::list(const std::string& topic, const ErasedPlaces& places) {
   return Ok{};
 }
 
-Status Sweeper::sweep_log(const std::string& topic, const std::vector<lake::Erasure>& erasures, Progress& progress) {
+Status Sweeper::sweep_log(const std::string& topic, Search& search, Progress& progress) {
   auto ranges = TAKE(whole_log(cluster_, topic));
   progress.next.resize(ranges.size());
-  for (std::size_t i = 0; i < ranges.size(); ++i)  // A log that ends earlier was restored, and is searched again.
-    if (Range& range = ranges[i]; progress.next[i] <= range.to) range.from = std::max(range.from, progress.next[i]);
-  Finder finder(cluster_.options(), topic, erasures);
+  for (std::size_t i = 0; i < ranges.size(); ++i) {
+    ranges[i].from = std::max(ranges[i].from, progress.next[i]);
+    if (progress.next[i] <= ranges[i].to) continue;
+    // A log that ends earlier was restored, so its offsets are other ones.
+    progress.next.clear();
+    search.is_outdated = true;
+    return Ok{};
+  }
   const Instant until = io::boottime_now() + sweep_time_max;
-  TRY(finder.search_log(cluster_, ranges, [until] { return io::boottime_now() < until; }));
-  TRY(list(topic, finder.found().shown));
-  TRY(hide_letters(cluster_, finder.found().letters));
+  TRY(search.finder->search_log(cluster_, ranges, [until] { return io::boottime_now() < until; }));
+  const Found found = search.finder->take_found();
+  TRY(list(topic, found.shown));
+  TRY(hide_letters(cluster_, found.letters));
   for (std::size_t i = 0; i < ranges.size(); ++i) progress.next[i] = ranges[i].from;
   return Ok{};
 }
 
-// Only a request of an earlier version leaves late rows in the lake. Those that come from now on pass the log.
-Status Sweeper::sweep_lake(const std::string& topic, const std::vector<lake::Erasure>& erasures, Progress& progress) {
-  const auto keeps_late_rows = [&](const lake::Erasure& erasure) {
-    return erasure.request.topic == topic && erasure.request.version < lake::undo_version;
-  };
+// The late rows that come from now on pass the log.
+Status Sweeper::sweep_lake(const std::string& topic, Finder& finder, Progress& progress) {
   if (progress.has_searched_lake || io::boottime_now() < lakes_due_[topic]) return Ok{};
-  if (std::ranges::none_of(erasures, keeps_late_rows)) return Ok{};
   lakes_due_[topic] = io::boottime_now() + lake_retry_period;
-  Finder finder(cluster_.options(), topic, erasures);
-  TRY(finder.search_late_rows(cluster_));
-  TRY(list(topic, finder.found().shown));
-  TRY(list(lost_places_topic(topic), finder.found().shown_lost));
+  const Status searched = finder.search_late_rows(cluster_);
+  const Found found = finder.take_found();
+  TRY(searched);
+  TRY(list(topic, found.shown));
+  TRY(list(lost_places_topic(topic), found.shown_lost));
   progress.has_searched_lake = true;
   return Ok{};
 }
 
-Status Sweeper::sweep(const Topic& topic, const std::vector<lake::Request>& requests) {
-  Progress& progress = progress_[topic.name];
-  if (const std::string basis = basis_of(topic, requests); basis != progress.basis) {
-    progress = {basis};
-    devices_due_ = io::boottime_now() + devices_delay;
+Status Sweeper::take_requests(const Topic& topic, Search& search) {
+  std::uint64_t hash = fnv1a(as_text(topic.id));
+  std::vector<lake::Request> fresh;
+  for (const auto& [id, request] : requests_) {
+    if (!needs_sweep(request) || !may_name_records_of(topic.name, request)) continue;
+    hash = fnv1a(id, hash);
+    if (!search.ids.contains(id)) fresh.push_back(request);
   }
-  if (!progress.erasures) {
-    auto erasures = TAKE(with_reach_in_log(cluster_, topic.name, requests));
-    progress.erasures = std::move(erasures);
+  if (!fresh.empty()) {
+    const auto erasures = TAKE(with_reach_in_log(cluster_, topic.name, fresh));
+    if (!search.finder) search.finder.emplace(cluster_.options(), topic.name, std::vector<lake::Erasure>());
+    for (const lake::Erasure& erasure : erasures) {
+      search.finder->add(erasure);
+      search.ids.insert(erasure.request.id);
+      search.has_late_rows |= erasure.request.topic == topic.name && erasure.request.version < lake::undo_version;
+    }
+    if (const std::string basis = fmt::format("{:016x}", hash); basis != progress_[topic.name].basis) {
+      progress_[topic.name] = {basis};
+      devices_due_ = io::boottime_now() + devices_delay;
+    }
   }
-  TRY(sweep_log(topic.name, *progress.erasures, progress));
-  return sweep_lake(topic.name, *progress.erasures, progress);
+  search.edition = edition_;
+  return Ok{};
 }
 
-Status Sweeper::forget_due_devices(const std::vector<lake::Request>& requests) {
+Status Sweeper::sweep(const Topic& topic) {
+  if (const Search& known = searches_[topic.name]; known.is_outdated || known.topic_id != topic.id)
+    searches_.erase(topic.name);
+  Search& search = searches_[topic.name];
+  search.topic_id = topic.id;
+  if (search.edition != edition_) TRY(take_requests(topic, search));
+  if (!search.finder) return Ok{};
+  TRY(sweep_log(topic.name, search, progress_[topic.name]));
+  return search.has_late_rows ? sweep_lake(topic.name, *search.finder, progress_[topic.name]) : Ok{};
+}
+
+Status Sweeper::forget_due_devices() {
   if (io::boottime_now() < devices_due_) return Ok{};
+  std::vector<lake::Request> requests;
+  for (const auto& [id, request] : requests_)
+    if (names_only_keys(request)) requests.push_back(request);
   const auto devices = TAKE(find_erased_devices(cluster_, requests));
   TRY(forget_devices(cluster_, devices));
   devices_due_ = never;
@@ -143,15 +162,14 @@ Status Sweeper::step() {
   TRY(read_requests());
   if (requests_.empty()) return Ok{};
   if (!is_loaded_) TRY(load_progress());
-  const std::vector<lake::Request> all = requests_to_sweep(requests_);
   Status outcome = periods_.release(cluster_, requests_);
   for (const Topic& topic : std::vector(cluster_.topics())) {
     if (topic.name.starts_with(tables_topic_prefix)) continue;  // No site writes there, and a watcher may not read it.
-    const auto requests = may_have_erased_events(topic.name) ? requests_for(topic.name, all) : decltype(all)();
-    if (const Status swept = requests.empty() ? Status(Ok{}) : sweep(topic, requests); !swept) outcome = swept;
+    if (!may_have_erased_events(topic.name)) continue;
+    if (const Status swept = sweep(topic); !swept) outcome = swept;
   }
   if (!outcome) topics_.forget();
-  TRY(forget_due_devices(all));
+  TRY(forget_due_devices());
   TRY(save_progress());
   return outcome;
 }

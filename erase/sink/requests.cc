@@ -32,8 +32,10 @@ Status Requests::try_to_read_on() {
   const ops::Reader::Visit take = [this](const ops::EventView& record) {
     if (lake::is_reply_key(record.key())) return true;
     if (auto request = lake::decode_request(record.key(), record.value(), WallMillis{record.time_ms})) {
-      requests_.insert_or_assign(std::string(record.key()), std::move(*request));
-      filters_.clear();
+      const auto [entry, is_new] = requests_.insert_or_assign(std::string(record.key()), std::move(*request));
+      if (!is_new) filters_.clear();
+      if (const auto filter = filters_.find(entry->second.topic); filter != filters_.end())
+        filter->second.add(entry->second);
       ++edition_;
     }
     return true;
@@ -51,28 +53,29 @@ Status Requests::read_on() {
   return Ok{};
 }
 
-std::vector<lake::Request> Requests::of_topic(const std::string& topic) const {
-  std::vector<lake::Request> found;
+std::vector<const lake::Request*> Requests::of_topic(const std::string& topic) const {
+  std::vector<const lake::Request*> found;
   for (const auto& [id, request] : requests_)
-    if (request.topic == topic) found.push_back(request);
+    if (request.topic == topic) found.push_back(&request);
   std::ranges::stable_sort(found, {}, &lake::Request::made);
   return found;
 }
 
+void Requests::Filter::add(const lake::Request& request) {
+  const bool is_undo = request.version == lake::undo_version;
+  erasures.push_back({request, {.all_rows = is_undo, .arrived_by = request.made}});
+  if (eraser) eraser->add(erasures.back());
+  if (is_undo) return;
+  until_ms = std::max(until_ms.value_or(0), request.made.value() + request.results.value_or(lake::ResultSpan{}).back_ms);
+  ends.resize(std::max(ends.size(), request.ends.size()));
+  for (std::size_t i = 0; i < request.ends.size(); ++i) ends[i] = std::max(ends[i], request.ends[i]);
+}
+
 Requests::Filter& Requests::filter_of(const std::string& topic) {
   const auto [entry, is_new] = filters_.try_emplace(topic);
-  Filter& filter = entry->second;
-  if (!is_new) return filter;
-  for (const lake::Request& request : of_topic(topic)) {
-    const bool is_undo = request.version == lake::undo_version;
-    filter.erasures.push_back({request, {.all_rows = is_undo, .arrived_by = request.made}});
-    if (is_undo) continue;
-    const std::int64_t back_ms = request.results.value_or(lake::ResultSpan{}).back_ms;
-    filter.until_ms = std::max(filter.until_ms.value_or(0), request.made.value() + back_ms);
-    filter.ends.resize(std::max(filter.ends.size(), request.ends.size()));
-    for (std::size_t i = 0; i < request.ends.size(); ++i) filter.ends[i] = std::max(filter.ends[i], request.ends[i]);
-  }
-  return filter;
+  if (is_new)
+    for (const lake::Request* request : of_topic(topic)) entry->second.add(*request);
+  return entry->second;
 }
 
 // It costs a fetch for each request and partition, which a sink that is past their ends never pays.

@@ -20,8 +20,8 @@ class Requests {
   Status read_on();
   // Changes whenever the requests do.
   std::uint64_t edition() const { return edition_; }
-  // The oldest first.
-  std::vector<lake::Request> of_topic(const std::string& topic) const;
+  // The oldest first. They last as long as this object.
+  std::vector<const lake::Request*> of_topic(const std::string& topic) const;
   // Forgets which offsets the requests cover, since the log may be a restored one.
   void doubt_offsets() { filters_.clear(); }
   Result<RecordSet> covered(const rdkafka::KafkaReader& reader, const std::vector<Record>& records);
@@ -33,6 +33,8 @@ class Requests {
     std::optional<std::int64_t> until_ms = {};  // of arrival; nothing if all requests undo an import
     std::vector<std::int64_t> ends = {};        // the greatest of any request, by partition
     std::set<std::string> located = {};         // the requests whose reach has its offsets
+
+    void add(const lake::Request& request);
   };
   Status try_to_read_on();
   Filter& filter_of(const std::string& topic);

@@ -15,13 +15,8 @@ namespace edgelog::connect {
 namespace {
 
 // The others only keep later records out.
-bool deletes_stored_rows(const lake::Request& request) {
-  return request.version == lake::everywhere_version || request.version == lake::undo_version;
-}
-
-std::vector<lake::Request> of_version(std::vector<lake::Request> requests, int version) {
-  std::erase_if(requests, [&](const lake::Request& request) { return request.version != version; });
-  return requests;
+bool deletes_stored_rows(const lake::Request* request) {
+  return request->version == lake::everywhere_version || request->version == lake::undo_version;
 }
 
 // A row of edgelog_offsets under a name that no topic can have. With the topic's own name it could be too long.
@@ -49,6 +44,7 @@ void add_outcome(const ops::ObeyedRequest& in_table, ops::ObeyedRequest& total) 
 
 void SinkErasures::restart() {
   requests_.doubt_offsets();
+  obeyed_.clear();
   published_.clear();
   if (retry_at_ == never) tried_edition_ = 0;
 }
@@ -92,8 +88,10 @@ Status SinkErasures::obey_task(Task& task) {
   for (ops::SinkReport& report : task.reports) {
     report.is_busy = false;
     report.problem = problem;
-    for (const lake::Request& request : task.requests)
-      if (erased) task.obeyed.try_emplace(note_place(report, request.id), ops::ObeyedRequest{request.id});
+    if (!erased) continue;
+    ObeyedRequests& obeyed = obeyed_in(report);
+    for (const lake::Request* request : task.requests)
+      if (!obeyed.contains(request->id)) obeyed[request->id].id = request->id;
   }
   const Status published = publish(task);
   return erased ? published : erased;
@@ -122,17 +120,21 @@ Status SinkErasures::obey_in_tables(Task& task) {
   return erased ? undone : erased;
 }
 
-// What the notes say of the others goes to `task.obeyed`.
-std::vector<lake::Request> SinkErasures::take_due(Task& task, bool undoes) const {
-  std::vector<lake::Request> due = of_version(task.requests, undoes ? lake::undo_version : lake::everywhere_version);
-  std::erase_if(due, [&](const lake::Request& request) {
-    return std::ranges::all_of(task.reports, [&](const ops::SinkReport& report) {
-      const auto noted = task.notes.find(note_place(report, request.id));
-      if (noted == task.notes.end() || noted->second.next == 0) return false;
-      (task.obeyed[noted->first] = ops::decode_obeyed_request(noted->second.last_record)).id = request.id;
-      return true;
-    });
-  });
+// What the notes say of the others goes to `obeyed_`.
+std::vector<lake::Request> SinkErasures::take_due(const Task& task, bool undoes) {
+  const auto is_obeyed = [&](const ops::SinkReport& report, const std::string& id) {
+    ObeyedRequests& obeyed = obeyed_in(report);
+    if (obeyed.contains(id)) return true;
+    const auto noted = task.notes.find(note_place(report, id));
+    if (noted == task.notes.end() || noted->second.next == 0) return false;
+    (obeyed[id] = ops::decode_obeyed_request(noted->second.last_record)).id = id;
+    return true;
+  };
+  std::vector<lake::Request> due;
+  for (const lake::Request* request : task.requests)
+    if ((request->version == lake::undo_version) == undoes &&
+        !std::ranges::all_of(task.reports, [&](const auto& report) { return is_obeyed(report, request->id); }))
+      due.push_back(*request);
   return due;
 }
 
@@ -142,8 +144,11 @@ TableErasure SinkErasures::erasure_in(const SearchedTable& table, bool is_presen
   const bool is_corrected = is_present && has(window_column) && (sink_.is_latest || has(query_column));
   TableErasure erasure{table, due, {}, {sink_.is_wrapped, is_corrected}};
   if (undoes) return erasure;
-  for (const std::string& topic : table.other_topics)
-    erasure.of_other_topics.push_back(of_version(requests_.of_topic(topic), lake::everywhere_version));
+  for (const std::string& topic : table.other_topics) {
+    std::vector<lake::Request>& requests = erasure.of_other_topics.emplace_back();
+    for (const lake::Request* request : requests_.of_topic(topic))
+      if (request->version == lake::everywhere_version) requests.push_back(*request);
+  }
   return erasure;
 }
 
@@ -178,7 +183,7 @@ Status SinkErasures::note(Task& task, const std::vector<ops::ObeyedRequest>& obe
           request.id);
     for (const ops::SinkReport& report : task.reports) {
       const Place place = note_place(report, request.id);
-      task.obeyed[place] = request;
+      obeyed_in(report)[request.id] = request;
       if (task.notes[place].next == 0) notes.push_back({place, 0, 1, ops::encode(request)});
       request.rows = 0;
     }
@@ -192,12 +197,11 @@ Status SinkErasures::note(Task& task, const std::vector<ops::ObeyedRequest>& obe
 Status SinkErasures::publish(const Task& task) {
   std::map<std::string, std::string> changed;
   for (ops::SinkReport report : task.reports) {
-    for (const lake::Request& request : task.requests)
-      if (const auto found = task.obeyed.find(note_place(report, request.id)); found != task.obeyed.end())
-        report.obeyed.push_back(found->second);
-    const std::size_t cut = report.obeyed.size() - std::min(report.obeyed.size(), ops::reported_requests_max);
-    if (cut > 0 && report.obeyed.size() == task.requests.size()) report.earlier_ms = task.requests[cut].made.value();
-    report.obeyed.erase(report.obeyed.begin(), report.obeyed.begin() + static_cast<std::ptrdiff_t>(cut));
+    const ObeyedRequests& obeyed = obeyed_in(report);
+    const std::size_t cut = task.requests.size() - std::min(task.requests.size(), ops::reported_requests_max);
+    if (cut > 0 && obeyed.size() == task.requests.size()) report.earlier_ms = task.requests[cut]->made.value();
+    for (const lake::Request* request : std::span(task.requests).subspan(cut))
+      if (const auto found = obeyed.find(request->id); found != obeyed.end()) report.obeyed.push_back(found->second);
     if (std::string value = encode(report); published_[key_of(report)] != value)
       changed[key_of(report)] = std::move(value);
   }

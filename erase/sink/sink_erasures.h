@@ -30,16 +30,19 @@ class SinkErasures final : public Erasures {
   // The work on one topic, for the partitions that this worker has.
   struct Task {
     std::vector<ops::SinkReport> reports;
-    std::vector<lake::Request> requests;
+    std::vector<const lake::Request*> requests;
     RestoreRows restore = {};
     std::vector<SearchedTable> tables = {};
     std::map<Place, Stored> notes = {};
-    std::map<Place, ops::ObeyedRequest> obeyed = {};  // by the places of their notes
   };
+  using ObeyedRequests = std::map<std::string, ops::ObeyedRequest>;  // by id
+  ObeyedRequests& obeyed_in(const ops::SinkReport& report) {
+    return obeyed_[{report.topic, static_cast<std::int32_t>(report.partition)}];
+  }
   Status obey_all(const RestoreRows& restore);
   Status obey_task(Task& task);
   Status obey_in_tables(Task& task);
-  std::vector<lake::Request> take_due(Task& task, bool undoes) const;
+  std::vector<lake::Request> take_due(const Task& task, bool undoes);
   Status erase(Task& task, bool undoes);
   TableErasure erasure_in(const SearchedTable& table, bool is_present, const std::vector<lake::Request>& due, bool undoes) const;
   Status note(Task& task, const std::vector<ops::ObeyedRequest>& obeyed, bool is_stored);
@@ -53,6 +56,7 @@ class SinkErasures final : public Erasures {
   std::uint64_t tried_edition_ = 0;
   Instant read_at_{}, retry_at_ = never;
   Duration retry_pause_ = seconds(2);
+  std::map<Place, ObeyedRequests> obeyed_;  // since the last restart
   std::map<std::string, std::string> published_;  // reports by their keys
 };
 

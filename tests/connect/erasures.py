@@ -258,8 +258,8 @@ def a_replacement_fails_where_a_table_keeps_both_versions(world: Connectors, dat
     world.produce('doors', [entry(1, 'x')])
     world.produce('gates', [entry(2, 'x', 'ams/gate')])
     database.sql('CREATE TABLE owned (key text, n int, misfits text)')
-    sinks = sink(database, 'own', 'doors', table='own') + sink(database, 'last', 'doors', table='lasts', rows='latest')
-    sinks += sink(database, 'owned', 'doors', table='owned', add_columns=False)
+    sinks = sink(database, 'doors', 'own', table='own') + sink(database, 'doors', 'last', table='lasts', rows='latest')
+    sinks += sink(database, 'doors', 'owned', table='owned', add_columns=False)
     world.worker(sinks + ''.join(sink(database, topic, topic, table='entries') for topic in ('doors', 'gates'))).start()
     tables = 'own', 'owned', 'entries'
     world.expect(lambda: [numbers(database, table) for table in (*tables, 'lasts')], [[1], [1], [1, 2], [1]])
