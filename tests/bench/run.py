@@ -19,6 +19,7 @@
   ./run bench console              the console with 10,000 agents and 1,000 topics
   ./run bench idle                 processor time of an idle server with 2,500 topics
   ./run bench import               speed and memory of `edgelog import` with 10 million rows
+  ./run bench erase                one erasure with 10,000 requests on record, and among ten times the events
   ./run bench reads                one building among 1,000, and a question over all of them, beside PostgreSQL
   ./run bench use                  the pages of energy and rooms among 100 buildings
   ./run bench logbook              a week's logbook of a building with 50,000 door events
@@ -315,7 +316,7 @@ SCRIPTS = {'path': 'bench.path', 'day': 'bench.day', 'peers': 'bench.peers', 'bu
            'orders': 'bench.orders', 'commands': 'bench.commands',
            'console': 'bench.console_load', 'viewer': 'bench.viewer_load', 'logbook': 'bench.logbook_load',
            'stalls': 'bench.stalls', 'against': 'bench.against', 'import': 'bench.importing', 'use': 'bench.use_load',
-           'reads': 'bench.reads', 'followers': 'bench.followers',
+           'reads': 'bench.reads', 'followers': 'bench.followers', 'erase': 'bench.erasures',
            'tiered': 'bench.tiered', 'link': 'bench.link', 'lake': 'bench.lake', 'idle': 'bench.idle_server'}
 
 
