@@ -102,9 +102,10 @@ lake::Request erasure_request(const Act& act, const Selection& selection, const 
 std::vector<std::string> notes_on_results(const Act& act, const Selection& selection) {
   std::vector<std::string> sentences;
   for (const lake::Request& request : act.requests) {
-    if (!request.results || request.results->open_from) continue;
+    if (!request.results) continue;
     sentences.push_back(fmt::format(
         "The request also covers results of {} that a query computes later from earlier events.", request.topic));
+    if (request.results->open_from) continue;
     if (is_carried(act, selection, request.topic))
       sentences.push_back(fmt::format(
           "That query takes the value from a joined table or from previous(), so it can write it again at any time. {} "
