@@ -4,7 +4,7 @@ edgelog_library(cli/import/file HOT DEPENDS ops_adapters common_config common_cs
 edgelog_library(cli/import DEPENDS cli_import_file cli_lake common_meter)
 edgelog_library(cli/backup DEPENDS erase_run cloud-broker_restore_drivers common_enrol lake_rescue)
 edgelog_library(cli/migrate DEPENDS erase_run)
-edgelog_library(cli/pipeline DEPENDS cli_fleet ops_pipeline streams_query edge-agent_adapters)
+edgelog_library(cli/pipeline DEPENDS cli_fleet lake_tables ops_pipeline streams_query edge-agent_adapters)
 edgelog_library(cli/replay DEPENDS erase_run cli_fleet edge-agent_adapters)
 edgelog_library(cli/commands DEPENDS cli_replay cli_pipeline cli_migrate cli_import cli_lake cli_fleet ops_adapters cli_backup)
 target_compile_definitions(cli_commands PRIVATE EDGELOG_VERSION="${PROJECT_VERSION}")
