@@ -250,12 +250,16 @@ class Erasures(live.TestCase):
 
     def test_a_window_that_has_lost_records_keeps_its_result_and_is_reported(self):
         self.stage.query('days', *COUNTS, 'window = "1d"')
+        self.stage.query('total', *COUNTS, 'window = "1200mo"', 'early = "100ms"')
         for at, card in ((DAYS[0], 1), (DAYS[0] + 1, 2), (DAYS[0] + 2, 7), (DAYS[1], 1), (DAYS[1] + 1, 7)):
             self.enter('ams/1', at, card)
         self.stage.start()
         found = Marked(self.stage, 'days')
         eventually(found.sums, {('ams/1', DAYS[0]): 3, ('ams/1', DAYS[1]): 2})
+        eventually(Marked(self.stage, 'total').sums, {('ams/1', 0): 5})
+        self.assertNotIn('open windows', self.erase('--dry-run'))
         self.stage.delete_records('t', 1)
+        self.assertIn('The open windows of total cannot be computed again', self.erase('--dry-run'))
         self.assertRegex(self.erase(), 'query days in days .*cannot be computed again: .*delete the topic days')
         self.assertEqual(found.sums(), {('ams/1', DAYS[0]): 3, ('ams/1', DAYS[1]): 1})
 
