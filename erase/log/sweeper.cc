@@ -45,7 +45,7 @@ Status Sweeper::load_progress() {
   TRY(Follower(cluster_, watch_topic).read_on([&](const EventView& record) {
     if (!record.key().starts_with(swept_prefix)) return true;
     const Object told = Object::parse(reader, record.value());
-    Progress progress{told.text("basis"), {}, told.is_true("table"), {}, std::string(record.value())};
+    Progress progress{told.text("basis"), {}, told.is_true("table"), std::string(record.value())};
     for (const json::Value& next : told.array("next", partitions_max))
       progress.next.push_back(text::number_in<std::int64_t>(next.raw));
     progress_.insert_or_assign(std::string(record.key().substr(swept_prefix.size())), std::move(progress));
