@@ -15,6 +15,7 @@ from tests.connect.mysql_servers import MySql
 from tests.connect.sinks import sink
 from tests.connect.webhooks import hook
 from tests.connect.world import Connectors
+from tests.support.harness import until
 
 CARD = 'Zq-4711'
 EARLIER_MS = int(time.time() * 1000) - 3_600_000
@@ -84,8 +85,8 @@ def an_erasure_takes_only_the_named_rows(world: Connectors, database: Database) 
     assert 'Erased 1 row from table doors of the sink doors.' in said and 'from table lasts of the sink last.' in said, said
     assert 'delete the rows in table owned, which the sink has not created' in said and "database's files" in said, said
     assert 10 not in numbers(database, 'doors') + numbers(database, 'lasts')
-    until = time.strftime('%Y-%m-%dT%H:%M:%SZ', time.gmtime(EARLIER_MS // 1000 + 60))
-    for where in (['pin=1234567890123.5'], ['pin=none'], ['guest.mail=ada@example.org'], ['key=ams/flat-2', '--to', until]):
+    moved = time.strftime('%Y-%m-%dT%H:%M:%SZ', time.gmtime(EARLIER_MS // 1000 + 60))
+    for where in (['pin=1234567890123.5'], ['pin=none'], ['guest.mail=ada@example.org'], ['key=ams/flat-2', '--to', moved]):
         erase(world, 'doors', '--where', *where)
     kept = [0, 1, 2, 3, 4, 11, 16, 17]
     assert 'from table' not in erase(world, 'doors', '--where', f'card={CARD}')
@@ -252,6 +253,33 @@ def an_undone_import_leaves_the_table(world: Connectors, database: Database) -> 
     world.expect(lambda: numbers(database, 'anew'), [0, 3, 4])
 
 
+def a_killed_replacement_loses_no_reading_and_is_finished_by_the_next(world: Connectors, database: Database) -> None:
+    """The command is killed once it has begun to import, and again once it has stored its request."""
+    old, new = range(600), range(1000, 1600)
+    world.create('doors')
+    world.create('edgelog.connect.erasures', **{'cleanup.policy': 'compact'})
+    world.produce('doors', [entry(n, 'x', at=EARLIER_MS + 1000 * n) for n in old])
+    worker = world.worker(sink(database, 'doors', 'doors')).start()
+    world.expect(lambda: numbers(database, 'doors'), list(old))
+    rows = (json.dumps({'time': EARLIER_MS + 1000 * n, 'device': 'hall', 'n': new[n], 'card': 'x'}) + '\n' for n in old)
+    file = write_text(world.folder / 'right.json', ''.join(rows))
+    words = 'import', file, '--site', 'ams', '--topic', 'doors', '--replace', '--yes'
+
+    def shown() -> list[int]:
+        return sorted(one['value']['n'] for one in world.rows('consume', 'doors'))
+
+    for topic, records in (('doors', len(old)), ('edgelog.connect.erasures', 0)):
+        command = world.start('replace', world.bin / 'edgelog', *words)
+        until(lambda topic=topic, records=records: len(world.read(topic)) > records, f'{topic} has grown')
+        command.kill()
+        worker.process.kill()
+        assert {n % 1000 for n in shown()} == set(old)
+        worker.start()
+    world.run(*words)
+    assert shown() == list(new)
+    world.expect(lambda: numbers(database, 'doors'), list(new))
+
+
 def a_replacement_fails_where_a_table_keeps_both_versions(world: Connectors, database: Database) -> None:
     for topic in ('doors', 'gates'):
         world.create(topic)
@@ -311,6 +339,7 @@ ALL = [
     a_wide_table_loses_its_row,
     a_sink_that_is_killed_while_it_erases_finishes_later,
     an_undone_import_leaves_the_table,
+    a_killed_replacement_loses_no_reading_and_is_finished_by_the_next,
     a_replacement_fails_where_a_table_keeps_both_versions,
     a_shared_table_loses_a_row_only_once_each_topic_names_it,
     a_result_leaves_its_table_and_its_window_stays,
