@@ -1,5 +1,5 @@
 edgelog_library(lake/values HOT DEPENDS common_json)
-edgelog_library(lake/rows HOT DEPENDS lake_values)
+edgelog_library(lake/rows HOT DEPENDS lake_values PkgConfig::UTF8PROC)
 edgelog_library(lake/parquet HOT DEPENDS lake_rows PkgConfig::ZSTD)
 edgelog_library(lake/iceberg DEPENDS erase_request lake_parquet common_bucket)
 edgelog_library(lake/scan HOT DEPENDS lake_iceberg)

@@ -3,13 +3,13 @@
 #include <fmt/core.h>
 
 #include "cli/backup/stored_table.h"
-#include "erase/run/rights.h"
 #include "cloud-broker/access/records.h"
 #include "common/io/process.h"
 #include "common/record/check.h"
-#include "erase/request/versions.h"
-#include "ops/adapters/terminal.h"
 #include "erase/log/finder.h"
+#include "erase/request/versions.h"
+#include "erase/run/rights.h"
+#include "ops/adapters/terminal.h"
 #include "ops/kafka/undone.h"
 #include "ops/kafka/undone_entries.h"
 #include "ops/model/format.h"

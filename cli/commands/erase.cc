@@ -78,11 +78,11 @@ std::string erase_question(const erasing::Act& act, const erasing::Selection& se
     const std::string value =
         values.size() == 1 ? '"' + values[0] + '"' : "one of " + plural(std::ssize(values), "value");
     phrases.push_back(selection.anywhere ? fmt::format("that has the word {} anywhere", value)
-                                            : fmt::format("whose {} is {}{}", field, value,
-                                                          lake::is_path_field(field) ? " or lies below" : ""));
+                                         : fmt::format("whose {} is {}{}", field, value,
+                                                       lake::is_path_field(field) ? " or lies below" : ""));
   }
-  return fmt::format("This erases every event of {}{} {}. That cannot be undone.", joined(act.topics), period_phrase(act),
-                     fmt::join(phrases, " and "));
+  return fmt::format("This erases every event of {}{} {}. That cannot be undone.", joined(act.topics),
+                     period_phrase(act), fmt::join(phrases, " and "));
 }
 
 Status print_erase_lines(const Call& call, const std::vector<std::string>& lines,

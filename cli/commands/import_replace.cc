@@ -83,9 +83,10 @@ Status carry_out_replacement(Call& call, importing::Import& import, const import
     replacement.past.periods.emplace_back(WallMillis{device.period.first_ms}, WallMillis{device.period.last_ms + 1});
   }
   TRY(remove_replaced_events(call, replacement,
-                             plan.made ? "An earlier run has imported this file, so there was nothing left to import."
-                                       : fmt::format("Imported {} in the place of {}.", plural(plan.in_file.events, "event"),
-                                                     count_text(plan.stored.events))));
+                             plan.made
+                                 ? "An earlier run has imported this file, so there was nothing left to import."
+                                 : fmt::format("Imported {} in the place of {}.", plural(plan.in_file.events, "event"),
+                                               count_text(plan.stored.events))));
   const auto past = TAKE(read_stored_past(call.cluster(), events, plan.id));
   if (past.others.events == 0) return Ok{};
   return Error{Code::io,

@@ -3,8 +3,6 @@
 
 #include "cli/commands/call.h"
 #include "cli/commands/commands.h"
-#include "erase/run/logs.h"
-#include "erase/run/rights.h"
 #include "cli/lake/files.h"
 #include "cli/lake/lakes.h"
 #include "common/config/quantity.h"
@@ -12,6 +10,8 @@
 #include "common/text/lines.h"
 #include "common/text/strings.h"
 #include "erase/request/followed_field.h"
+#include "erase/run/logs.h"
+#include "erase/run/rights.h"
 #include "lake/tables/records.h"
 #include "ops/model/object.h"
 

@@ -8,12 +8,12 @@
 #include <ctime>
 
 #include "cli/commands/consent.h"
-#include "erase/run/queries.h"
 #include "cli/import/undo_rights.h"
 #include "common/config/quantity.h"
 #include "common/json/object.h"
-#include "ops/adapters/site_zones.h"
 #include "erase/log/finder.h"
+#include "erase/run/queries.h"
+#include "ops/adapters/site_zones.h"
 #include "ops/kafka/follower.h"
 #include "ops/kafka/groups.h"
 #include "ops/kafka/recomputations.h"

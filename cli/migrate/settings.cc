@@ -3,9 +3,9 @@
 #include <algorithm>
 #include <array>
 
-#include "erase/run/rights.h"
 #include "cli/import/undo_rights.h"
 #include "erase/request/request.h"
+#include "erase/run/rights.h"
 #include "ops/adapters/terminal.h"
 #include "ops/kafka/compaction.h"
 #include "ops/kafka/follower.h"

@@ -11,8 +11,8 @@
 #include "common/text/strings.h"
 #include "common/text/uncertain_time.h"
 #include "common/uplink/names.h"
-#include "ops/adapters/terminal.h"
 #include "erase/log/finder.h"
+#include "ops/adapters/terminal.h"
 #include "ops/kafka/scan.h"
 #include "ops/model/format.h"
 

@@ -3,9 +3,9 @@
 #include <algorithm>
 
 #include "common/text/strings.h"
+#include "erase/match/eraser.h"
 #include "erase/request/followed_field.h"
 #include "erase/request/versions.h"
-#include "erase/match/eraser.h"
 #include "lake/rows/fixed_columns.h"
 #include "lake/rows/row_maker.h"
 #include "ops/devices/rows.h"

@@ -6,10 +6,10 @@
 //   Finder finder(topic, erasures);
 //   TRY(finder.search_log(cluster, ranges));
 //   TRY(list_erased_places(cluster, topic, finder.found().shown));
-#include "lake/reader/lost_ranges.h"
-#include "erase/match/eraser.h"
-#include "lake/rows/row_maker.h"
 #include "erase/log/letters.h"
+#include "erase/match/eraser.h"
+#include "lake/reader/lost_ranges.h"
+#include "lake/rows/row_maker.h"
 #include "ops/kafka/places.h"
 #include "ops/kafka/reader.h"
 

@@ -5,8 +5,8 @@
 #include <charconv>
 
 #include "common/uplink/names.h"
-#include "lake/rows/fixed_columns.h"
 #include "erase/log/finder.h"
+#include "lake/rows/fixed_columns.h"
 #include "ops/kafka/scan.h"
 #include "ops/model/building.h"
 

@@ -4,9 +4,9 @@
 
 #include "common/base/log.h"
 #include "common/text/numbers.h"
-#include "lake/reader/lost_places.h"
-#include "erase/request/versions.h"
 #include "erase/log/devices.h"
+#include "erase/request/versions.h"
+#include "lake/reader/lost_places.h"
 #include "ops/kafka/recomputations.h"
 #include "ops/kafka/table_writer.h"
 #include "ops/model/format.h"

@@ -9,9 +9,9 @@
 #include "common/text/numbers.h"
 #include "common/text/strings.h"
 #include "common/text/utf8.h"
-#include "lake/values/exact_numbers.h"
 #include "erase/request/followed_field.h"
 #include "lake/rows/fixed_columns.h"
+#include "lake/values/exact_numbers.h"
 
 namespace edgelog::lake {
 namespace {
@@ -82,7 +82,8 @@ void Matcher::use(const Columns& columns) {
 }
 
 bool Matcher::wants_keys() const {
-  return std::ranges::any_of(fields_, [](const Field& one) { return !one.is_only_of_version_1 && one.paths.contains(key_path); });
+  return std::ranges::any_of(
+      fields_, [](const Field& one) { return !one.is_only_of_version_1 && one.paths.contains(key_path); });
 }
 
 const Matcher::Terms& Matcher::terms_for(std::string_view spelling) {

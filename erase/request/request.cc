@@ -11,9 +11,9 @@
 #include "common/sasl/scram.h"
 #include "common/text/numbers.h"
 #include "common/text/strings.h"
+#include "erase/request/versions.h"
 #include "lake/values/exact_numbers.h"
 #include "lake/values/json_tree.h"
-#include "erase/request/versions.h"
 
 namespace edgelog::lake {
 namespace {

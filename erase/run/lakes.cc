@@ -35,7 +35,8 @@ class LakeStore final : public Store {
  public:
   explicit LakeStore(Act& act) : act_(act), lakes_(act.lakes) {
     for (const lake::Request& request : act.requests)
-      for (const std::string& name : lakes_to_await(request.topic)) tables_.push_back({request.id, request.topic, name});
+      for (const std::string& name : lakes_to_await(request.topic))
+        tables_.push_back({request.id, request.topic, name});
   }
 
   Status preview(Preview& preview) override;
@@ -174,8 +175,9 @@ void LakeStore::add_remains(Outcome& outcome) {
 Status LakeStore::list_rows() const {
   const lake::Request& request = act_.requests.front();
   if (tables_.empty())
-    return Error{Code::not_found,
-                 fmt::format("no lake keeps the topic {0}; `edgelog consume {0} --csv` lists its events", request.topic)};
+    return Error{
+        Code::not_found,
+        fmt::format("no lake keeps the topic {0}; `edgelog consume {0} --csv` lists its events", request.topic)};
   auto store = open_files(tables_[0].lake);
   for (std::size_t i = 1; !store && i < tables_.size(); ++i) store = open_files(tables_[i].lake);
   if (!store) return Error{Code::io, fmt::format("the lake {}: {}", tables_.back().lake, store.error().what)};

@@ -20,7 +20,9 @@ struct Hidden {
   std::map<std::string, std::int64_t> listed;  // by topic
   FoundByTopic last;                           // What it still has as shown is not hidden.
 
-  std::int64_t events() const { return std::ranges::fold_left(std::views::values(listed), std::int64_t{0}, std::plus()); }
+  std::int64_t events() const {
+    return std::ranges::fold_left(std::views::values(listed), std::int64_t{0}, std::plus());
+  }
 };
 
 Result<std::vector<Range>> ranges_to_search(Cluster& cluster, const LogSearch& search, const std::string& topic) {

@@ -2,14 +2,14 @@
 
 #include <fmt/core.h>
 
-#include "erase/run/queries_results.h"
 #include "common/json/object.h"
 #include "common/text/iso8601.h"
 #include "common/text/strings.h"
+#include "erase/log/finder.h"
+#include "erase/run/queries_results.h"
 #include "lake/reader/history.h"
 #include "lake/reader/log_start.h"
 #include "ops/adapters/terminal.h"
-#include "erase/log/finder.h"
 #include "ops/kafka/groups.h"
 #include "ops/kafka/recomputations.h"
 #include "ops/kafka/topics.h"
@@ -281,7 +281,8 @@ class QueryWait {
     if (!withdrawal_.import.empty())
       return query.progress.has_windows ? Ok{} : hide_imported_results(cluster_, topic, withdrawal_.import);
     const auto ends = withdrawal_.ends.find(topic);
-    TRY(hide_replaced_results(cluster_, topic, ends == withdrawal_.ends.end() ? std::vector<std::int64_t>() : ends->second));
+    TRY(hide_replaced_results(cluster_, topic,
+                              ends == withdrawal_.ends.end() ? std::vector<std::int64_t>() : ends->second));
     if (query.progress.has_windows) return Ok{};
     const bool is_only_writer = std::ranges::count(lakes_.queries(), topic, &cli::QueryLink::to) == 1;
     const auto times =

@@ -16,9 +16,9 @@ Status release_lake_periods(Cluster& cluster, cli::Lakes& lakes);
 
 // What was taken back.
 struct Withdrawal {
-  std::vector<std::string> topics;              // of the events; those downstream may be among them
-  std::int64_t from_ms = 0, to_ms = INT64_MAX;  // of an erasure with --from or --to
-  std::string import = {};                      // the id of an undone import; empty for an erasure
+  std::vector<std::string> topics;                             // of the events; those downstream may be among them
+  std::int64_t from_ms = 0, to_ms = INT64_MAX;                 // of an erasure with --from or --to
+  std::string import = {};                                     // the id of an undone import; empty for an erasure
   std::map<std::string, std::vector<std::int64_t>> ends = {};  // of each topic, when it got its request
 };
 

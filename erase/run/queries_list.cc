@@ -4,9 +4,9 @@
 
 #include <numeric>
 
+#include "erase/match/eraser.h"
 #include "erase/run/queries.h"
 #include "lake/reader/archive.h"
-#include "erase/match/eraser.h"
 #include "lake/rows/fixed_columns.h"
 #include "ops/adapters/terminal.h"
 #include "ops/kafka/follower.h"

@@ -5,8 +5,8 @@
 #include "common/text/event_columns.h"
 #include "common/text/history.h"
 #include "common/text/relayed.h"
-#include "ops/adapters/terminal.h"
 #include "erase/log/finder.h"
+#include "ops/adapters/terminal.h"
 #include "ops/model/format.h"
 
 namespace edgelog::ops::erasing {

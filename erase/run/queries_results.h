@@ -1,7 +1,7 @@
 #pragma once
 // Finds and hides the results that stem from what was taken back, but that no request names.
-#include "erase/run/queries_list.h"
 #include "cli/lake/queries.h"
+#include "erase/run/queries_list.h"
 
 namespace edgelog::ops::erasing {
 

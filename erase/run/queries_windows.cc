@@ -4,9 +4,9 @@
 
 #include <algorithm>
 
+#include "common/io/loop.h"
 #include "erase/run/logs.h"
 #include "erase/run/queries_list.h"
-#include "common/io/loop.h"
 #include "lake/reader/history.h"
 #include "ops/kafka/topics.h"
 #include "streams/query/grid.h"
@@ -36,8 +36,8 @@ class SharedWindows {
     const bool shares_end = TAKE(request.to ? has_events({to, at_end.second}) : Result<bool>(false));
     if (!shares_start && !shares_end) return true;
     const bool is_possible = !uses_previous(request.topic) &&
-        TAKE(is_complete({(shares_start ? at_start : at_end).first - request.results->back_ms,
-                                         (shares_end ? at_end : at_start).second}));
+                             TAKE(is_complete({(shares_start ? at_start : at_end).first - request.results->back_ms,
+                                               (shares_end ? at_end : at_start).second}));
     if (!is_possible) return false;
     if (shares_start) request.from = WallMillis{at_start.second};
     if (shares_end) request.to = WallMillis{std::max<std::int64_t>(at_end.first, 0)};
@@ -158,12 +158,16 @@ Result<std::vector<std::string>> spare_shared_windows(Cluster& cluster, const cl
   for (lake::Request& request : requests) {
     if (!request.results || !computed.contains(request.topic) || !cluster.topic(request.topic)) continue;
     if (const bool is_spared = TAKE(windows.spare_open_windows(request)); !is_spared)
-      sentences.push_back(fmt::format("The open windows of {} cannot be computed again, so their results with this "
-                                      "value would go whole, even if later events are in them.", request.topic));
+      sentences.push_back(
+          fmt::format("The open windows of {} cannot be computed again, so their results with this "
+                      "value would go whole, even if later events are in them.",
+                      request.topic));
     if ((!request.from && !request.to) || !std::ranges::contains(reached, request.topic)) continue;
     if (const bool is_exact = TAKE(windows.narrow(request)); !is_exact)
-      sentences.push_back(fmt::format("The results in {} at the edges of the period also rest on events that stay. "
-                                      "They cannot be computed again, so those with this value would go whole.", request.topic));
+      sentences.push_back(
+          fmt::format("The results in {} at the edges of the period also rest on events that stay. "
+                      "They cannot be computed again, so those with this value would go whole.",
+                      request.topic));
   }
   return sentences;
 }

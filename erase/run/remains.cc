@@ -7,10 +7,10 @@
 #include "common/uplink/commands.h"
 #include "erase/request/followed_field.h"
 #include "ops/adapters/terminal.h"
-#include "ops/model/losses.h"
 #include "ops/kafka/deleted.h"
 #include "ops/kafka/topics.h"
 #include "ops/model/format.h"
+#include "ops/model/losses.h"
 #include "ops/model/watched.h"
 #include "ops/pipeline/definition.h"
 

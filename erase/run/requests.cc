@@ -31,8 +31,8 @@ std::string field_in(const Act& act, std::string topic, const std::string& field
 lake::Request new_request(const Act& act, std::string id, const std::string& topic) {
   const auto earlier = std::views::values(act.lakes.topic().requests()) | std::views::reverse;
   const auto of_topic = std::ranges::find(earlier, topic, &lake::Request::topic);
-  lake::Request request{std::move(id), topic,
-                        of_topic == earlier.end() ? text::hex(sasl::random_bytes(16)) : (*of_topic).salt, {}};
+  lake::Request request{
+      std::move(id), topic, of_topic == earlier.end() ? text::hex(sasl::random_bytes(16)) : (*of_topic).salt, {}};
   request.version = lake::everywhere_version;
   request.from = act.from;
   request.to = act.to;
@@ -111,7 +111,7 @@ std::vector<std::string> notes_on_results(const Act& act, const Selection& selec
           "That query takes the value from a joined table or from previous(), so it can write it again at any time. {} "
           "Remove the person from such a table too.",
           act.to ? "Because of --to, results after the period stay."
-              : "So the request covers all its future results with this value; --to would spare them."));
+                 : "So the request covers all its future results with this value; --to would spare them."));
     if (const std::int64_t back_ms = request.results->back_ms; back_ms > 0 && back_ms < lake::span_ms_max)
       sentences.push_back(fmt::format("That query looks back, so this includes the windows that begin up to {} later.",
                                       config::write_duration(milliseconds(back_ms))));
@@ -149,7 +149,9 @@ Result<bool> keeps_times_of_events(Cluster& cluster, const cli::QueryLink& query
 Status add_copied_rows(Act& act) {
   const std::vector<cli::QueryLink>& queries = act.lakes.queries();
   act.carrying = TAKE(follow_fields(act.cluster, queries, act.named, {"key"}));
-  const auto is_followed = [&](const std::string& topic) { return topic == act.named[0] || act.carrying.contains(topic); };
+  const auto is_followed = [&](const std::string& topic) {
+    return topic == act.named[0] || act.carrying.contains(topic);
+  };
   std::set<std::string> computed;
   for (const cli::QueryLink& query : queries) {
     if (!act.carrying.contains(query.to)) continue;
@@ -210,7 +212,8 @@ std::vector<std::string> notes_on_unmet_values(const Act& act, const Selection& 
     return std::ranges::any_of(
         salts, [&](const std::string& salt) { return std::ranges::any_of(lake::digests_of(salt, value), has_hash); });
   };
-  const char* const narrowed = selection.conditions.size() > 1 || act.from || act.to ? " that meets all conditions" : "";
+  const char* const narrowed =
+      selection.conditions.size() > 1 || act.from || act.to ? " that meets all conditions" : "";
   std::vector<std::string> sentences;
   for (const auto& [field, values, origins] : selection.conditions)
     for (const std::string& value : values)

@@ -1,6 +1,6 @@
 #pragma once
-// Makes the requests of an erasure, an undo and a replacement, which is all that these differ in. Each function fills an
-// act whose lakes were found.
+// Makes the requests of an erasure, an undo and a replacement, which is all that these differ in. Each function fills
+// an act whose lakes were found.
 #include "cli/import/records.h"
 #include "erase/run/conditions.h"
 #include "erase/run/store.h"

@@ -6,8 +6,8 @@
 
 #include "common/json/object.h"
 #include "common/text/strings.h"
-#include "ops/adapters/terminal.h"
 #include "erase/log/finder.h"
+#include "ops/adapters/terminal.h"
 #include "ops/kafka/groups.h"
 #include "ops/model/format.h"
 

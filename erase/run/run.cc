@@ -24,7 +24,7 @@ std::int64_t add_remainder_lines(const std::vector<Remainder>& remainders, Remai
   }
   if (own.empty()) return 0;
   lines.emplace_back(end == Remainder::End::by_itself ? "These copies end by themselves:"
-                                                               : "These copies need a step from you:");
+                                                      : "These copies need a step from you:");
   lines.insert(lines.end(), own.begin(), own.end());
   return std::ssize(own);
 }
@@ -90,9 +90,9 @@ ClosingList closing_list(const Outcome& outcome) {
 Status verdict_on(const Act& act, const Outcome& outcome) {
   const char* const correction = act.is_undo() ? "undo" : "replacement";
   if (!outcome.failures.empty())
-    return Error{Code::io, printable(fmt::format("the {} is not complete, so repeat this command: {}",
-                                                 act.is_erasure() ? "erasure" : correction,
-                                                 fmt::join(outcome.failures, "; ")))};
+    return Error{Code::io,
+                 printable(fmt::format("the {} is not complete, so repeat this command: {}",
+                                       act.is_erasure() ? "erasure" : correction, fmt::join(outcome.failures, "; ")))};
   if (outcome.doubled.empty()) return Ok{};
   return Error{Code::io,
                printable(fmt::format("both versions may count in {}. Delete the old rows of the file's devices and "

@@ -34,23 +34,25 @@ void add_own_table_lines(const SinkReport& report, const ObeyedRequest& total, b
   outcome.rows += total.rows;
   if (total.rows > 0) outcome.done.push_back(fmt::format("Erased {} from {}.", plural(total.rows, "row"), table));
   if (total.undated > 0)
-    outcome.add_step(fmt::format("{} in {} with the value, but a time that is later or unknown", plural(total.undated, "row"),
-                    table),
-        "if they are this person's, delete them there");
+    outcome.add_step(fmt::format("{} in {} with the value, but a time that is later or unknown",
+                                 plural(total.undated, "row"), table),
+                     "if they are this person's, delete them there");
   if (total.shared > 0)
-    outcome.add_step(fmt::format("{} in {} that may come from {}", plural(total.shared, "row"), table, joined(report.other_topics)),
+    outcome.add_step(
+        fmt::format("{} in {} that may come from {}", plural(total.shared, "row"), table, joined(report.other_topics)),
         "repeat the command for all topics of that table");
   if (!total.vanished.empty())
     outcome.add_step(fmt::format("Any such rows in {} from before the column {} vanished", table, total.vanished),
-        "if you have renamed that column, delete them there");
+                     "if you have renamed that column, delete them there");
   else if (total.rows == 0 && !total.lacks.empty())
-    outcome.add_step(fmt::format("Any such rows in {} without the column {}", table, total.lacks),
+    outcome.add_step(
+        fmt::format("Any such rows in {} without the column {}", table, total.lacks),
         is_undo ? "if a version before 0.10 or a sink without add_columns has copied the import, delete them by site "
                   "and event_time"
                 : "if you have renamed that column, delete them there");
   if (!is_undo && !report.files_step.empty())
     outcome.add_step(fmt::format("Bytes of deleted rows in the database's files for {}", table),
-        (are_several ? "for each table, " : "") + report.files_step);
+                     (are_several ? "for each table, " : "") + report.files_step);
 }
 
 // A table of latest rows takes no imports.

@@ -4,12 +4,12 @@
 #include <algorithm>
 #include <ranges>
 
+#include "common/text/connect_marks.h"
 #include "common/text/replayed.h"
 #include "erase/log/finder.h"
 #include "erase/run/remains.h"
 #include "erase/run/rights.h"
 #include "erase/run/sink_lines.h"
-#include "common/text/connect_marks.h"
 #include "ops/adapters/terminal.h"
 #include "ops/kafka/follower.h"
 #include "ops/kafka/groups.h"
@@ -141,7 +141,8 @@ void SinkStore::add_former_sinks(Outcome& outcome) {
   for (const auto& [key, report] : reports_) {
     const auto group = std::ranges::find(groups_, std::string(lake::group_prefix) + report.sink, &Group::name);
     if (report.partition == 0 && (group == groups_.end() || !is_consumer_of(*group, report.topic)))
-      outcome.add_step(copied_by(report.sink, report.topic), "it no longer reads that topic, so delete the rows yourself");
+      outcome.add_step(copied_by(report.sink, report.topic),
+                       "it no longer reads that topic, so delete the rows yourself");
   }
 }
 
@@ -198,7 +199,8 @@ bool SinkStore::settle(Awaited& awaited, bool is_late, Outcome& outcome) {
   };
   const bool has_answered = std::ranges::all_of(reports, has_obeyed_all);
   if (has_answered && (reports.front().target != SinkReport::Target::own_table || !lacks_corrections(awaited))) {
-    add_sink_lines(reports, requests, std::ranges::any_of(std::views::values(act_.imports), text::is_replay_import), outcome);
+    add_sink_lines(reports, requests, std::ranges::any_of(std::views::values(act_.imports), text::is_replay_import),
+                   outcome);
     return true;
   }
   const auto searches = [](const SinkReport& report) { return report.is_busy && report.problem.empty(); };
@@ -208,7 +210,7 @@ bool SinkStore::settle(Awaited& awaited, bool is_late, Outcome& outcome) {
     awaited.busy_at = io::boottime_now();
   if (!is_late && io::boottime_now() - awaited.busy_at < sink_start_timeout) return false;
   outcome.failures.push_back(fmt::format("the sink {} may still have rows of {}: {}", awaited.sink, awaited.topic,
-                                           obstacle_of(awaited, reports)));
+                                         obstacle_of(awaited, reports)));
   return true;
 }
 

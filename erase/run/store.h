@@ -38,9 +38,9 @@ struct Act {
 struct Preview {
   std::vector<std::string> lines = {};
   std::int64_t events = 0, rows = 0, loose_rows = 0;
-  std::set<std::string> hashes = {};                        // as Eraser::met_hashes()
+  std::set<std::string> hashes = {};                         // as Eraser::met_hashes()
   std::map<std::string, std::set<std::string>> fields = {};  // by topic, those that its events have
-  std::set<std::string> may_match = {};                      // the topics with a match, or with a store that was not read
+  std::set<std::string> may_match = {};  // the topics with a match, or with a store that was not read
   bool has_unread_store = false;
 };
 
@@ -58,7 +58,8 @@ struct Remainder {
 using Remainders = std::vector<Remainder>;
 
 struct Outcome {
-  std::vector<std::string> done = {}, checked = {};  // sentences; the second are about stores that had nothing to change
+  std::vector<std::string> done = {},
+                           checked = {};  // sentences; the second are about stores that had nothing to change
   Remainders remainders = {};
   // Clauses, with any of which the command exits with 1. Repeating it does not mend those of the second kind.
   std::vector<std::string> failures = {}, doubled = {};

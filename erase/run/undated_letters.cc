@@ -2,8 +2,8 @@
 
 #include <fmt/core.h>
 
-#include "ops/adapters/terminal.h"
 #include "erase/log/finder.h"
+#include "ops/adapters/terminal.h"
 #include "ops/kafka/replay_ledger.h"
 #include "ops/model/format.h"
 #include "ops/model/losses.h"
@@ -60,8 +60,8 @@ Status add_spared_letters(Cluster& cluster, std::vector<lake::Request> requests,
                       plural(doubtful, "dead letter"), topic.name, step_for_letters(topic.name)));
     if (const std::int64_t others = std::ssize(found.shown) - doubtful; others > 0)
       outcome.remainders.push_back({fmt::format("{} in {} with the value, but a time outside the period",
-                                               plural(others, "dead letter"), topic.name),
-                                   Remainder::End::by_step, step_for_letters(topic.name)});
+                                                plural(others, "dead letter"), topic.name),
+                                    Remainder::End::by_step, step_for_letters(topic.name)});
   }
   return Ok{};
 }

@@ -7,8 +7,8 @@
 #include "common/io/loop.h"
 #include "common/text/history.h"
 #include "common/text/relayed.h"
-#include "lake/rows/fixed_columns.h"
 #include "erase/log/finder.h"
+#include "lake/rows/fixed_columns.h"
 
 namespace edgelog::connect {
 namespace {
@@ -66,7 +66,8 @@ void Requests::Filter::add(const lake::Request& request) {
   erasures.push_back({request, {.all_rows = is_undo, .arrived_by = request.made}});
   if (eraser) eraser->add(erasures.back());
   if (is_undo) return;
-  until_ms = std::max(until_ms.value_or(0), request.made.value() + request.results.value_or(lake::ResultSpan{}).back_ms);
+  until_ms =
+      std::max(until_ms.value_or(0), request.made.value() + request.results.value_or(lake::ResultSpan{}).back_ms);
   ends.resize(std::max(ends.size(), request.ends.size()));
   for (std::size_t i = 0; i < request.ends.size(); ++i) ends[i] = std::max(ends[i], request.ends[i]);
 }

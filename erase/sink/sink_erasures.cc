@@ -140,7 +140,9 @@ std::vector<lake::Request> SinkErasures::take_due(const Task& task, bool undoes)
 
 TableErasure SinkErasures::erasure_in(const SearchedTable& table, bool is_present,
                                       const std::vector<lake::Request>& due, bool undoes) const {
-  const auto has = [&](const char* name) { return std::ranges::contains(table.description.columns, name, &Column::name); };
+  const auto has = [&](const char* name) {
+    return std::ranges::contains(table.description.columns, name, &Column::name);
+  };
   const bool is_corrected = is_present && has(window_column) && (sink_.is_latest || has(query_column));
   TableErasure erasure{table, due, {}, {sink_.is_wrapped, is_corrected}};
   if (undoes) return erasure;

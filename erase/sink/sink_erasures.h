@@ -44,7 +44,8 @@ class SinkErasures final : public Erasures {
   Status obey_in_tables(Task& task);
   std::vector<lake::Request> take_due(const Task& task, bool undoes);
   Status erase(Task& task, bool undoes);
-  TableErasure erasure_in(const SearchedTable& table, bool is_present, const std::vector<lake::Request>& due, bool undoes) const;
+  TableErasure erasure_in(const SearchedTable& table, bool is_present, const std::vector<lake::Request>& due,
+                          bool undoes) const;
   Status note(Task& task, const std::vector<ops::ObeyedRequest>& obeyed, bool is_stored);
   Status publish(const Task& task);
 
@@ -56,7 +57,7 @@ class SinkErasures final : public Erasures {
   std::uint64_t tried_edition_ = 0;
   Instant read_at_{}, retry_at_ = never;
   Duration retry_pause_ = seconds(2);
-  std::map<Place, ObeyedRequests> obeyed_;  // since the last restart
+  std::map<Place, ObeyedRequests> obeyed_;        // since the last restart
   std::map<std::string, std::string> published_;  // reports by their keys
 };
 

@@ -53,7 +53,8 @@ void TableEraser::judge(Page& page, Search& search) {
   for (lake::Eraser& other : of_other_topics_)
     std::ranges::transform(by_all, other.find(page.schema.columns(), page.rows), by_all.begin(), std::ranges::min);
   for (std::size_t row = 0; row < page.rows.count; ++row) {
-    const bool is_known_later = is_corrected_ || (has_unmarked_imports_ && page.rows.cell(lake::fixed::arrival_time, row));
+    const bool is_known_later =
+        is_corrected_ || (has_unmarked_imports_ && page.rows.cell(lake::fixed::arrival_time, row));
     search.undated += static_cast<int>(by_value[row] == named && by_time[row] != named && !is_known_later);
     search.shared += static_cast<int>(by_time[row] == named && by_all[row] != named);
     if (by_all[row] != named) continue;

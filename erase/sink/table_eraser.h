@@ -1,9 +1,9 @@
 #pragma once
 // Deletes the rows that requests name from one table. It searches again until it finds none, so a kill at any moment
 // only makes the next attempt shorter. One thread.
+#include "erase/match/eraser.h"
 #include "erase/sink/row_events.h"
 #include "erase/sink/sink_tables.h"
-#include "erase/match/eraser.h"
 #include "ops/kafka/sink_reports.h"
 
 namespace edgelog::connect {

@@ -11,9 +11,9 @@
 #include "common/text/event_columns.h"
 #include "common/text/relayed.h"
 #include "common/text/uncertain_time.h"
-#include "lake/values/exact_numbers.h"
 #include "lake/rows/fixed_columns.h"
 #include "lake/rows/results.h"
+#include "lake/values/exact_numbers.h"
 
 namespace edgelog::lake {
 namespace {

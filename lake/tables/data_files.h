@@ -2,8 +2,8 @@
 // Reads, writes and rewrites the data files of a topic's table. Nothing here commits.
 #include <functional>
 
-#include "lake/iceberg/table.h"
 #include "erase/match/eraser.h"
+#include "lake/iceberg/table.h"
 #include "lake/tables/merge_plan.h"
 
 namespace edgelog::lake {
