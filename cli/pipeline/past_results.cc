@@ -17,7 +17,8 @@ std::vector<std::string> changed_tables(const streams::Query& old, const pipelin
     const auto earlier = std::ranges::find(old.tables, table.name, &streams::TableSpec::name);
     if (table.file.empty() || earlier == old.tables.end()) continue;
     const auto rows = old_files.find(earlier->file);
-    if (rows == old_files.end() || lines_of_table(*earlier, rows->second) != lines_of_table(table, files.at(table.file)))
+    if (rows == old_files.end() ||
+        lines_of_table(*earlier, rows->second) != lines_of_table(table, files.at(table.file)))
       names.push_back(table.name);
   }
   return names;

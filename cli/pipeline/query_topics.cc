@@ -26,11 +26,16 @@ class PlannedTopics {
       const auto is_exempt = TAKE(lasts || uses_previous ? Result<bool>(false) : is_in_lake(topic));
       if (!is_exempt) heed(lasts, "; topics.toml sets `retention` and `lake`");
     }
-    if (uses_previous && cluster_.topic(query.to)) {
-      const auto of_results = TAKE(policy(query.to));
-      heed(streams::check_results_last(query, of_results));
-    }
-    heed(streams::check_inputs_align(query, partitions_of_inputs(query)));
+    const std::map<std::string, std::int64_t> partitions = partitions_of_inputs(query);
+    heed(streams::check_inputs_align(query, partitions));
+    if (!uses_previous) return Ok{};
+    heed(check_writes_alone(query));
+    const auto results = cluster_.topic(query.to);
+    if (!results) return Ok{};
+    if (!partitions.empty())
+      heed(streams::check_results_align(query, std::ssize(results->partitions), partitions.begin()->second));
+    const auto of_results = TAKE(policy(query.to));
+    heed(streams::check_results_last(query, of_results));
     return Ok{};
   }
 
@@ -43,6 +48,14 @@ class PlannedTopics {
 
   bool is_written_by_query(const std::string& topic) const {
     return std::ranges::any_of(folder_.jobs.queries, [&](const auto& entry) { return entry.second.to == topic; });
+  }
+
+  Status check_writes_alone(const streams::Query& query) const {
+    for (const auto& [name, other] : folder_.jobs.queries)
+      if (name != query.name && other.to == query.to &&
+          streams::names_its_task(other, folder_.selects.at(name).uses_previous))
+        return streams::shares_topic_of_previous(query, name);
+    return Ok{};
   }
 
   // A query gives its topic what its readers need, and a source compacts its own. A planner may not ask the brokers

@@ -61,9 +61,7 @@ Publisher::Publisher(const Assignment& task, KafkaReader& reader, bool uses_prev
       reader_(reader),
       uses_previous_(uses_previous),
       rests_on_absence_(may_rest_on_absence(query_)) {
-  // Only these read their results back, and have to tell them from others in the topic.
-  if (query_.windows || query_.keep > 0 || uses_previous || !query_.alarm.empty())
-    headers_.emplace_back(task_header, task.name());
+  if (names_its_task(query_, uses_previous)) headers_.emplace_back(task_header, task.name());
   if (query_.early > 0) headers_.emplace_back(early_header, "1");
   for (auto& [name, value] : alarm_headers(query_)) headers_.emplace_back(name, std::move(value));
 }

@@ -74,10 +74,7 @@ class Resumption {
     auto places = TAKE(reader_.partitions(query_.to));
     if (select_.uses_previous()) TRY(check_result_topic());
     if (select_.uses_previous() && task_.partition) {
-      if (std::ssize(places) < task_.topic_partitions)
-        return Error{Code::invalid,
-                     fmt::format("topic {} has {} partitions; previous() with split = true needs {}, like the input",
-                                 query_.to, places.size(), task_.topic_partitions)};
+      TRY(check_results_align(query_, std::ssize(places), task_.topic_partitions));
       places = {{query_.to, *task_.partition}};
     }
     auto scan = TAKE(Scan::since(reader_, places, no_time));
@@ -103,9 +100,7 @@ class Resumption {
     if (!select_.uses_previous() || undone_.hides(reader_, record)) return Ok{};
     // Records without the header are accepted: that is how an operator corrects a total.
     if (writer.empty() || writer == task_.name()) return select_.previous().remember(result);
-    return Error{Code::invalid, fmt::format("{}: to: topic {} has results of {}; a query with previous() needs a topic "
-                                            "of its own, and a new one when `split` changes",
-                                            query_.path, query_.to, writer)};
+    return shares_topic_of_previous(query_, writer);
   }
 
   // Results without offsets mean that the offsets have expired.

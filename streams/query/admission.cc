@@ -67,6 +67,24 @@ Status check_results_last(const Query& query, const RetentionPolicy& policy) {
                       query.to);
 }
 
+Error shares_topic_of_previous(const Query& query, const std::string& other) {
+  return not_admitted(query,
+                      "to: topic {} has results of {}; a query with previous() needs a topic of its own, and a new one "
+                      "when `split` changes",
+                      query.to, other);
+}
+
+// Only these read their results back, and have to tell them from others in the topic.
+bool names_its_task(const Query& query, bool uses_previous) {
+  return query.windows || query.keep > 0 || uses_previous || !query.alarm.empty();
+}
+
+Status check_results_align(const Query& query, std::int64_t of_results, std::int64_t of_input) {
+  if (!query.split || of_results >= of_input) return Ok{};
+  return not_admitted(query, "topic {} has {} partitions; previous() with split = true needs {}, like the input",
+                      query.to, of_results, of_input);
+}
+
 Status check_inputs_align(const Query& query, const std::map<std::string, std::int64_t>& partitions) {
   const auto differs = [&](const auto& entry) { return entry.second != partitions.begin()->second; };
   if (!query.split || std::ranges::none_of(partitions, differs)) return Ok{};

@@ -23,6 +23,11 @@ RetentionPolicy policy_of(std::map<std::string, std::string> settings);
 Status check_input_lasts(const Query& query, const std::string& topic, const RetentionPolicy& policy);
 // For a query that calls previous(). `policy` is that of its result topic.
 Status check_results_last(const Query& query, const RetentionPolicy& policy);
+// Such a query reads its results back, so no other one for which names_its_task() holds may write there.
+Error shares_topic_of_previous(const Query& query, const std::string& other);
+bool names_its_task(const Query& query, bool uses_previous);
+// Each task of such a query with `split` has a partition of the result topic.
+Status check_results_align(const Query& query, std::int64_t of_results, std::int64_t of_input);
 // Takes the number of partitions of each input topic.
 Status check_inputs_align(const Query& query, const std::map<std::string, std::int64_t>& partitions);
 

@@ -19,6 +19,7 @@ QUERY = 'sql = "SELECT key, n FROM climate"\nfrom.climate = { n = "number" }\nto
 SINK = '[sink.report]\nconnection = "building"\ntopics = ["plain"]\n'
 SOURCE = '[source.rooms]\nconnection = "building"\ntable = "rooms"\n'
 HOURLY = 'sql = "SELECT key, count(*) AS n FROM climate GROUP BY key"\nfrom.climate = {}\nto = "hourly"\nwindow = "1h"\n'
+TOTAL = HOURLY.replace('count(*)', "count(*) + coalesce(previous(key, 'n'), 0)")
 SPLIT = 'sql = "SELECT key FROM climate UNION ALL SELECT key FROM weather"\nfrom = { climate = {}, weather = {} }\n'
 SPLIT += 'to = "both"\nwindow = "1h"\nsplit = true\n'
 TOPICS = '[climate]\npartitions = 1\n'
@@ -64,6 +65,7 @@ class Effects(PipelineServer):
             ({'queries/half.toml': HOURLY.replace('count(*)', 'count(*) / 2').replace('"hourly"', '"half"')}, 'whole numbers'),
             ({'topics.toml': TOPICS + 'retention = "90m"\n'}, 'topic climate keeps its records for only 90m'),
             ({'queries/long.toml': HOURLY.replace('1h', '1mo').replace('"hourly"', '"long"')}, 'for only 7d'),
+            ({'queries/total.toml': TOTAL}, 'previous() needs a topic of its own'),
             ({'topics.toml': TOPICS + '[weather]\n', 'queries/both.toml': SPLIT}, 'equal numbers of partitions'),
             ({'queries/a/copy.toml': QUERY.replace('plain', 'b'), 'queries/twin.toml': QUERY}, 'the query copy has written'),
             (renamed_sink, 'plain twice, since the sink report has written'),
