@@ -28,16 +28,16 @@ bool Checker::in_current(const EventKey& key) const {
 }
 
 bool Checker::names(const Gap& gap, const std::string& topic, const EventKey& key) const {
-  if (gap.stream != topic) return false;
-  if (gap.reason == agent::gap_reason::log_went_back) return gap.first <= key.index && key.index <= gap.last;
-  return gap.origin == key.origin && gap.first <= key.index && key.index <= gap.last;
+  return gap.first <= key.index && key.index <= gap.last && gap.stream == topic &&
+         (gap.origin == key.origin || gap.reason == agent::gap_reason::log_went_back);
 }
 
 void Checker::applied(int agent, int branch, const Store& store, const Store::Applied& result) {
   ++transactions_[agent];
   std::map<std::uint64_t, int> of_message;
   for (const auto& durable : result.durable) {
-    events_[durable.key] = {durable.fact, durable.topic, agent, branch, ++takings_, {}, {}, false, 0, base_.now};
+    Event& event = events_[durable.key];
+    event = {durable.fact, durable.topic, agent, branch, ++takings_, {}, {}, false, 0, base_.now};
     WallMillis& newest = newest_[{branch, durable.topic}];
     const bool refused = base_.faults[static_cast<std::size_t>(Fault::refused_timestamp)] > 0;
     // From a time that was ahead it goes back; to the right one, where gateways' clocks are right.
@@ -50,8 +50,9 @@ void Checker::applied(int agent, int branch, const Store& store, const Store::Ap
                          newest.value());
     });
     newest = durable.timestamp;
-    events_[durable.key].opening = openings_[agent];
-    events_[durable.key].timestamp = durable.timestamp;
+    event.key = durable.key;
+    event.opening = openings_[agent];
+    event.timestamp = durable.timestamp;
     judge_stamp(agent, durable);
     base_.say("   durable {} {} message {}, stamped {} s from now", durable.topic, text(durable.key), durable.fact->id,
               to_millis(durable.timestamp - base_.wall()) / 1000);
@@ -64,7 +65,7 @@ void Checker::applied(int agent, int branch, const Store& store, const Store::Ap
     }
     const Fact& fact = *durable.fact;
     if (of_message[fact.id]++ % fact.events == 0) ++takings_of_[fact.device];
-    events_[durable.key].of_device = takings_of_[fact.device];
+    event.of_device = takings_of_[fact.device];
     auto& keys = keys_of_[fact.id];
     for (const EventKey& other : keys) {
       const bool twice = events_[other].topic == durable.topic && store.ever_had(other);
@@ -192,8 +193,8 @@ void Checker::judge_stamp(int agent, const Store::Applied::Durable& durable) {
 void Checker::restored(int branch, const Store& image) {
   ++restores_;
   restored_at_[branch] = base_.now;
-  for (auto& [key, event] : events_)  // The image has to find out for itself.
-    for (Copy& lost : event.put_back) lost.loss_was_plain = lost.loss_was_plain && !image.ever_had(key);
+  for (const auto& [key, event] : ever_lost_)  // The image has to find out for itself.
+    for (Copy& lost : event->put_back) lost.loss_was_plain = lost.loss_was_plain && !image.ever_had(key);
   for (const agent::StreamRow& row : image.read().streams) {
     const agent::Acknowledged& last = row.acknowledged;
     known_to_images_.insert(
@@ -391,6 +392,7 @@ void Checker::committed(const std::string& topic, std::int32_t partition, Offset
     if (!copy.shut_out) judge_order(topic, partition, offset, record, event->second, published);
     event->second.copies.push_back(copy);
     event->second.ever_committed = true;
+    retained_[{topic, partition}][offset] = &event->second;
   }
 }
 
@@ -409,7 +411,10 @@ void Checker::put_back(const std::string& topic, std::int32_t partition, Offset 
     lost_[s].insert(base_.now);
     return true;
   });
-  for (auto& [key, event] : events_)
+  auto& retained = retained_[{topic, partition}];
+  for (auto at = retained.lower_bound(from); at != retained.end(); at = retained.erase(at)) {
+    Event& event = *at->second;
+    ever_lost_.emplace(event.key, &event);
     std::erase_if(event.copies, [&](const Copy& c) {
       if (c.topic != topic || c.partition != partition || c.offset < from) return false;
       event.put_back.push_back(c);
@@ -417,6 +422,7 @@ void Checker::put_back(const std::string& topic, std::int32_t partition, Offset 
       event.put_back.back().lost_under = before;
       return true;
     });
+  }
   for (auto& [key, stood] : stood_)
     if (std::get<0>(key) == topic && std::get<1>(key) == partition)
       while (!stood.empty() && stood.back().offset >= from) stood.pop_back();
@@ -477,15 +483,16 @@ void Checker::finish_plain(int agent, const Store& store) {
 }
 
 bool Checker::is_named(const Gap& gap, const Fact& fact) {
+  if (!gap.stream.empty()) return false;
   const DeviceKind kind = kinds_[fact.device];
   const bool tells_boot = kind != DeviceKind::plain && kind != DeviceKind::numbered_without_boot;
-  if (!gap.stream.empty() || gap.source != source_of(fact.device) ||
-      gap.incarnation != (tells_boot ? std::to_string(fact.boot) : ""))
-    return false;
   const bool wraps = (kind == DeviceKind::numbered || kind == DeviceKind::numbered_without_boot) && plan_.modulus > 0;
   const std::int64_t number = wraps ? fact.number % plan_.modulus : fact.number;
-  if (wraps && gap.source_first > gap.source_last) return number >= gap.source_first || number <= gap.source_last;
-  return gap.source_first <= number && number <= gap.source_last;
+  const bool is_within = wraps && gap.source_first > gap.source_last
+                             ? number >= gap.source_first || number <= gap.source_last
+                             : gap.source_first <= number && number <= gap.source_last;
+  return is_within && gap.source == source_of(fact.device) &&
+         gap.incarnation == (tells_boot ? std::to_string(fact.boot) : "");
 }
 
 // Without a boot a number that comes behind later ones is a device that began again, behind which nothing is missing.
@@ -523,7 +530,6 @@ void Checker::finish_sources(int agent, const Store& store, const std::set<Event
     // What a ring had confirmed by a life of the log that is gone is named when its device speaks of it: of a boot
     // that is over, it cannot.
     if (!fine && ring && restores_ > 0) fine = fact->boot != boots_[fact->device];
-    if (!fine && !ring) fine = is_hidden_by_wrap(*fact);
     if (!fine)
       for (const auto& [from, to] : device_lost_[{fact->device, fact->boot}])
         fine = fine || (from <= fact->number && fact->number <= to);
@@ -535,7 +541,7 @@ void Checker::finish_sources(int agent, const Store& store, const std::set<Event
                     return fmt::format("a gap names number {} of device {} (boot {}), which is durable", fact->number,
                                        fact->device, fact->boot);
                   });
-    base_.check(Check::sources_at_end, fine, [&] {
+    base_.check(Check::sources_at_end, fine || (!ring && is_hidden_by_wrap(*fact)), [&] {
       return fmt::format("message {} of device {} (boot {} number {}) is lost without a name", id, fact->device,
                          fact->boot, fact->number);
     });

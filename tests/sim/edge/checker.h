@@ -99,6 +99,7 @@ class Checker {
     int opening = 0;  // of its agent's log
     WallMillis timestamp{-1};
     bool has_left = false;  // its agent's log
+    EventKey key = {};
   };
   // A batch or fence at its place.
   struct Standing {
@@ -169,6 +170,9 @@ class Checker {
   std::set<std::uint64_t> redelivered_, lost_at_site_;
   std::map<std::pair<int, std::int64_t>, std::vector<std::pair<std::int64_t, std::int64_t>>> device_lost_;
   std::map<EventKey, Event> events_;
+  // Into `events_`, since going through all of them would take most of a seed's time.
+  std::map<std::pair<std::string, std::int32_t>, std::map<Offset, Event*>> retained_;  // by topic and partition
+  std::map<EventKey, Event*> ever_lost_, ever_shown_;
   std::map<std::tuple<std::string, std::int32_t, int>, std::vector<Stood>> stood_;  // by topic, partition, device
   std::map<std::pair<ProducerId, std::int64_t>, EventKey> numbering_;
   std::map<std::tuple<ProducerId, std::int64_t, std::int64_t, int>, std::uint32_t> bytes_;

@@ -46,34 +46,38 @@ void Checker::note_shown(int agent, const uplink::LookAnswer& look) {
     for (auto at = events_.lower_bound({s.origin, s.first});
          at != events_.end() && at->first.origin == s.origin && at->first.index <= s.last; ++at)
       for (Copy& copy : at->second.copies)
-        if (shows(look, s, copy) && !copy.shown_at) copy.shown_at = transactions_[agent];
+        if (shows(look, s, copy) && !copy.shown_at) {
+          copy.shown_at = transactions_[agent];
+          ever_shown_.emplace(at->first, &at->second);
+        }
 }
 
 // An agent may die before it has written down what a look showed. The first transaction may have been under way.
 void Checker::forget_shown(int agent) {
-  for (auto& [key, event] : events_)
-    for (Copy& copy : event.copies)
-      if (event.agent == agent && copy.shown_at && transactions_[agent] < *copy.shown_at + 2) copy.shown_at.reset();
+  for (const auto& [key, event] : ever_shown_)
+    for (Copy& copy : event->copies)
+      if (event->agent == agent && copy.shown_at && transactions_[agent] < *copy.shown_at + 2) copy.shown_at.reset();
 }
 
 // Call it before anything that makes a site's past look different: retention, and another restore.
 void Checker::note_plain_losses(const std::string& topic, std::int32_t partition) {
   const auto start = retained_from_.find({topic, partition});
-  for (auto& [key, event] : events_)
-    for (Copy& lost : event.put_back) {
+  for (const auto& [key, event] : ever_lost_)
+    for (Copy& lost : event->put_back) {
       if (lost.loss_was_plain || lost.partition != partition || lost.topic != topic) continue;
       if (start != retained_from_.end() && lost.batch < start->second) continue;
-      lost.loss_was_plain = event.has_left && has_recovered(stores_.at(event.agent)->stream(topic), lost.lost_under);
+      lost.loss_was_plain = event->has_left && has_recovered(stores_.at(event->agent)->stream(topic), lost.lost_under);
     }
 }
 
 void Checker::retention(const std::string& topic, std::int32_t partition, Offset start) {
   note_plain_losses(topic, partition);
-  for (auto& [key, event] : events_)
-    for (Copy& c : event.copies) {
+  auto& retained = retained_[{topic, partition}];
+  for (auto at = retained.begin(); at != retained.end() && at->first < start; at = retained.erase(at))
+    for (Copy& c : at->second->copies) {
       if (!c.retained || c.offset >= start || c.partition != partition || c.topic != topic) continue;
       c.retained = false;
-      c.expired_early = c.sent_under && !has_recovered(stores_.at(event.agent)->stream(topic), *c.sent_under);
+      c.expired_early = c.sent_under && !has_recovered(stores_.at(at->second->agent)->stream(topic), *c.sent_under);
     }
   retained_from_[{topic, partition}] = start;
 }

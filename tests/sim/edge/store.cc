@@ -89,7 +89,7 @@ struct Applying {
     store.gaps_[op.row.index] = op.row;
     auto fact = std::make_shared<Fact>();
     fact->gap = op.row.gap;
-    store.events_[key] = {{stream, op.row.index, op.row.timestamp, gap_bytes}, fact};
+    store.put(Store::Event{{stream, op.row.index, op.row.timestamp, gap_bytes}, fact});
     result.gaps.push_back(op.row.gap);
     if (fresh)
       became_durable(stream, op.row.index, fact, op.row.timestamp);
@@ -101,15 +101,16 @@ struct Applying {
     for (EventIndex at = op.first; at <= op.last; at = at + 1) {
       const auto payload = taken.find({op.stream, at});
       if (payload == taken.end()) return broken("an event that the driver does not hold");
-      store.events_[{op.stream, at}] = {{op.stream, at, payload->second.timestamp, payload->second.bytes},
-                                        payload->second.fact};
+      store.put(Store::Event{{op.stream, at, payload->second.timestamp, payload->second.bytes}, payload->second.fact});
       became_durable(op.stream, at, payload->second.fact, payload->second.timestamp);
     }
   }
   void operator()(const DeleteEvents& op) {
     for (EventIndex at = op.first; at <= op.last; at = at + 1) {
       gone(op.stream, origin_of(op.stream, at), at);
-      if (store.events_.erase({op.stream, at}) == 0) broken("no such event to delete");
+      const auto event = store.events_.find({op.stream, at});
+      if (event == store.events_.end()) return broken("no such event to delete");
+      store.erase(event);
       if (topic(op.stream) == uplink::gaps_topic) store.gaps_.erase(at);
     }
   }
@@ -137,7 +138,7 @@ struct Applying {
     const ContentPtr content = encode(row, std::move(records));
     row.bytes = content->bytes;
     result.sealed_bytes.push_back(row.bytes);
-    store.batches_[{row.stream, row.first}] = {row, content};
+    store.put(Store::StoredBatch{row, content});
   }
   void operator()(const Seal& op) {
     std::vector<Record> records;
@@ -147,7 +148,7 @@ struct Applying {
       if (origin_of(op.row.stream, at) != op.row.origin) return broken("a batch spans two origins");
       const WallMillis stamp = op.stamp.value() >= 0 ? op.stamp : event->second.row.timestamp;
       records.push_back({op.row.origin, at, stamp, at < op.late_before, event->second.fact});
-      store.events_.erase(event);
+      store.erase(event);
     }
     put_batch(op.row, std::move(records));
   }
@@ -156,7 +157,7 @@ struct Applying {
     if (old == store.batches_.end()) return broken("no such batch to seal anew");
     const Store::StoredBatch before = old->second;
     if (before.row.damaged) return broken("a damaged batch is sealed anew");
-    store.batches_.erase(old);
+    store.erase(old);
     std::set<EventIndex> kept;
     for (const BatchRow& part : op.parts) {
       std::vector<Record> records;
@@ -203,7 +204,7 @@ struct Applying {
     if (old == store.batches_.end()) return broken("no such batch to delete");
     for (const Record& record : old->second.content->records)
       gone(stream, record.origin, record.index, old->second.row.published, set_aside, old->second.content);
-    store.batches_.erase(old);
+    store.erase(old);
   }
   void operator()(const DeleteBatch& op) { remove_batch(op.stream, op.first, false); }
   void operator()(const SetAside& op) { remove_batch(op.stream, op.first, true); }
@@ -293,7 +294,7 @@ std::optional<Gap> Store::lose_any(Prng& random) {
     if (at->first != Key{stream, gap.last + 1} || origin_of(stream, gap.last + 1) != gap.origin) break;
     gap.last = gap.last + 1;
     ++gap.count;
-    at = events_.erase(at);
+    at = erase(at);
   }
   for (auto& [key, row] : origins_) row.must_resolve = true;  // as LogStore::salvage leaves them
   return gap;
@@ -349,11 +350,28 @@ std::map<std::string, std::int64_t> Store::accounts() const {
   return all;
 }
 
-std::int64_t Store::bytes() const {
-  std::int64_t bytes = empty_bytes;
-  for (const auto& [key, batch] : batches_) bytes += batch.row.bytes;
-  for (const auto& [key, event] : events_) bytes += event.row.bytes + event_overhead;
-  return bytes;
+std::int64_t Store::bytes() const { return empty_bytes + held_bytes_; }
+
+void Store::put(Event event) {
+  const auto [at, fresh] = events_.try_emplace({event.row.stream, event.row.index});
+  held_bytes_ += event.row.bytes + (fresh ? event_overhead : -at->second.row.bytes);
+  at->second = std::move(event);
+}
+
+void Store::put(StoredBatch batch) {
+  StoredBatch& stored = batches_[{batch.row.stream, batch.row.first}];
+  held_bytes_ += batch.row.bytes - stored.row.bytes;
+  stored = std::move(batch);
+}
+
+Store::Events::iterator Store::erase(Events::iterator event) {
+  held_bytes_ -= event->second.row.bytes + event_overhead;
+  return events_.erase(event);
+}
+
+void Store::erase(Batches::iterator batch) {
+  held_bytes_ -= batch->second.row.bytes;
+  batches_.erase(batch);
 }
 
 }  // namespace edgelog::sim::edge

@@ -93,7 +93,15 @@ class Store {
     WallMillis taken{-1};
     bool late = false;
   };
+  using Events = std::map<Key, Event>;
+  using Batches = std::map<Key, StoredBatch>;
   friend struct Applying;
+
+  // These keep `held_bytes_`.
+  void put(Event event);
+  void put(StoredBatch batch);
+  Events::iterator erase(Events::iterator event);
+  void erase(Batches::iterator batch);
 
   agent::MetaRow meta_;
   agent::TimesRow times_;
@@ -101,9 +109,10 @@ class Store {
   std::map<std::pair<agent::StreamId, ProducerId>, agent::OriginRow> origins_;
   std::map<std::pair<agent::StreamId, ProducerId>, bool> producers_;
   std::set<ProducerId> forgotten_ids_;
-  std::map<Key, StoredBatch> batches_;
+  Batches batches_;
   std::map<agent::StreamId, StoredBatch> refills_;
-  std::map<Key, Event> events_;
+  Events events_;
+  std::int64_t held_bytes_ = 0;  // of both
   std::map<EventIndex, agent::GapRow> gaps_;
   std::map<std::pair<agent::SourceName, std::string>, agent::SourceRow> sources_;
   std::map<std::pair<agent::SourceName, std::int32_t>, agent::RecentRow> recents_;
