@@ -54,9 +54,8 @@ bool precedes_look(const DeliveredSpan& span, const uplink::LookAnswer& answer) 
   return span.offset <= answer.from && answer.from > answer.log_start;
 }
 
-// The parts of a span that stand in the log, ascending.
-std::vector<IndexRange> sighted_of(const DeliveredSpan& span, const uplink::LookAnswer& answer) {
-  if (span.offset >= answer.log_start && precedes_look(span, answer)) return {{span.first, span.last}};
+// The parts of a span that the look has read, ascending.
+std::vector<IndexRange> read_of(const DeliveredSpan& span, const uplink::LookAnswer& answer) {
   std::vector<IndexRange> seen;
   for (const uplink::Sighting& s : answer.sightings) {
     const bool ours = span.origin == no_producer || s.origin == span.origin;
@@ -65,6 +64,12 @@ std::vector<IndexRange> sighted_of(const DeliveredSpan& span, const uplink::Look
   }
   std::ranges::sort(seen);
   return seen;
+}
+
+// The parts of a span that stand in the log, ascending.
+std::vector<IndexRange> sighted_of(const DeliveredSpan& span, const uplink::LookAnswer& answer) {
+  if (span.offset >= answer.log_start && precedes_look(span, answer)) return {{span.first, span.last}};
+  return read_of(span, answer);
 }
 
 struct CheckedSpans {
@@ -131,6 +136,16 @@ bool covers_the_loss(const StreamRow& row, const uplink::LookAnswer& answer) {
   // A copy that was on its way may land at its old offset, whatever the log has lost before it.
   if (answer.found_epoch > row.intact_epoch) return false;
   return first != answer.sightings.end() && !first->is_fence && std::ranges::any_of(row.delivered, ends_there);
+}
+
+bool finds_all_above(const StreamRow& row, const uplink::LookAnswer& answer, Offset offset) {
+  return std::ranges::all_of(row.delivered, [&](const DeliveredSpan& span) {
+    if (span.offset <= offset || span.offset < answer.log_start) return true;
+    EventIndex next = span.first;
+    for (const auto& [first, last] : read_of(span, answer))
+      if (first <= next) next = std::max(next, last + 1);
+    return next > span.last;
+  });
 }
 
 std::optional<CutSpan> cut_span(const StreamRow& row, const uplink::LookAnswer& answer) {

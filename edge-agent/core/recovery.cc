@@ -38,6 +38,16 @@ void send_fences(State& state, Moment moment, Stream& stream, Fencing& fencing, 
   fencing.due = moment.now + window::wait_after(stream.window.backoff(), fencing.sendings, state.random);
 }
 
+// A look that steps back expects no batch. It asks for one to learn the leader epoch of what stands at this offset.
+std::optional<Offset> probe_of(const Stream& stream, Offset from) {
+  if (const auto* checking = std::get_if<Checking>(&stream.state); checking != nullptr && checking->probe >= Offset{0})
+    return checking->probe;
+  const auto* looking = std::get_if<Looking>(&stream.state);
+  if (looking == nullptr || !stream.row.went_back) return std::nullopt;
+  const Offset probe = std::max(from, looking->probe);
+  return probe > Offset{0} ? std::optional(probe) : std::nullopt;
+}
+
 uplink::LookRequest request_of(const Stream& stream, std::int64_t look_id, Offset from, bool check_only) {
   uplink::LookRequest request;
   request.look_id = look_id;
@@ -45,15 +55,12 @@ uplink::LookRequest request_of(const Stream& stream, std::int64_t look_id, Offse
   request.from = from;
   request.check_only = check_only;
   const Acknowledged& last = stream.row.acknowledged;
-  // A look that steps back expects no batch. It asks for one to learn the leader epoch of what stands at its beginning.
-  const auto* looking = std::get_if<Looking>(&stream.state);
-  const Offset probe = looking != nullptr ? std::max(from, looking->probe) : Offset{-1};
-  const bool steps_back = stream.row.went_back && probe > Offset{0};
-  if (!last.any() && !steps_back) return request;
+  const std::optional<Offset> probe = probe_of(stream, from);
+  if (!last.any() && !probe) return request;
   uplink::BatchAnswer expected;
   expected.batch = {stream.row.topic, last.producer, last.producer_epoch, last.first_sequence, last.last_sequence};
   expected.partition = stream.row.partition;
-  expected.offset = steps_back ? probe : last.offset;
+  expected.offset = probe.value_or(last.offset);
   expected.leader_epoch = stream.row.leader_epoch;
   request.expected = expected;
   return request;
@@ -142,6 +149,48 @@ void forget_answers(Stream& stream) {
   while (stream.window.end() != end) stream.window.admit();
 }
 
+// Rule 9: the acknowledged batch stands at its offset, but under a later epoch than its answer named. Either the
+// gateway had not heard of an election, or the log went back and a copy has landed there, behind a hole.
+bool may_be_late_copy(const Stream& stream, const uplink::LookAnswer& answer) {
+  return answer.expectation == static_cast<std::int8_t>(uplink::Expectation::found) &&
+         answer.found_epoch > stream.row.leader_epoch;
+}
+
+// It reads from the last batch of a span. The span before that one is only probed, since it may be months older.
+void step_back(State& state, Stream& stream, Offset from, bool is_last_step) {
+  const Checking before = std::get<Checking>(stream.state);
+  stream.state = Checking{.look_id = ++state.last_look_id,
+                          .from = from,
+                          .reads_all = true,
+                          .told = before.told,
+                          .written_under = before.written_under,
+                          .probe = is_last_step ? from : look_back_from(stream.row, from + -1)};
+}
+
+// The log is unchanged up to a batch that was written under the stored epoch. It must show all that was delivered
+// behind that batch. This takes no fence, because an ordinary election can raise the question.
+void stepped_back(State& state, Moment moment, Stream& stream, const uplink::LookAnswer& answer) {
+  const Checking checking = std::get<Checking>(stream.state);
+  if (answer.leader_epoch < checking.told && !stale_for_long(state, moment, stream)) return;
+  stream.stale_since = never;
+  const bool is_unchanged = answer.found_epoch <= stream.row.leader_epoch;
+  if (finds_all_above(stream.row, answer, is_unchanged ? checking.probe : Offset{-1})) {
+    begin_check(state, stream, checking.told);
+    std::get<Checking>(stream.state).written_under = checking.written_under;
+  } else if (answer.from > answer.log_start && finds_all_above(stream.row, answer, answer.from)) {
+    step_back(state, stream, checking.probe, is_unchanged);
+  } else {
+    went_back(state, stream, answer.leader_epoch);
+  }
+}
+
+void doubt_batch(State& state, Stream& stream, const uplink::LookAnswer& answer) {
+  auto& checking = std::get<Checking>(stream.state);
+  checking.written_under = answer.found_epoch;
+  checking.told = std::max(answer.leader_epoch, answer.found_epoch);
+  step_back(state, stream, look_back_from(stream.row, stream.row.acknowledged.offset), false);
+}
+
 void checked(State& state, Moment moment, Stream& stream, const uplink::LookAnswer& answer) {
   const Checking checking = std::get<Checking>(stream.state);
   const bool replaced = answer.expectation == static_cast<std::int8_t>(uplink::Expectation::replaced);
@@ -152,6 +201,8 @@ void checked(State& state, Moment moment, Stream& stream, const uplink::LookAnsw
   stream.verified_until = moment.now + verified_for;
   stream.stale_since = never;
   if (replaced) return went_back(state, stream, answer.leader_epoch);
+  if (may_be_late_copy(stream, answer) && answer.found_epoch != checking.written_under)
+    return doubt_batch(state, stream, answer);
   if (look_from_less(state, stream, answer.leader_epoch) && checking.reads_all)
     return begin_check(state, stream, answer.leader_epoch);
   if (answer.leader_epoch != stream.row.leader_epoch) {
@@ -201,8 +252,10 @@ bool fence_more(State& state, Stream& stream, const uplink::LookAnswer& answer) 
 void looked(State& state, Moment moment, Stream& stream, const uplink::LookAnswer& answer) {
   // A leader that was deposed and does not know it may answer for the log as it was before the fence.
   if (answer.leader_epoch < stream.fence_epoch && !stale_for_long(state, moment, stream)) return;
+  // A recovery has fenced already, so it may as well find out about a late copy as it does about a loss.
   const bool replaced =
-      !stream.row.went_back && answer.expectation == static_cast<std::int8_t>(uplink::Expectation::replaced);
+      !stream.row.went_back && (answer.expectation == static_cast<std::int8_t>(uplink::Expectation::replaced) ||
+                                may_be_late_copy(stream, answer));
   if (replaced && !has_taken_fences(stream, answer) && !believed(state, moment, stream, answer)) return;
   stream.stale_since = never;
   if (replaced) return went_back(state, stream, answer.leader_epoch);
@@ -342,6 +395,7 @@ void on_look_answer(State& state, Moment moment, const uplink::LookAnswer& answe
   if (answer.error != 0) return;  // asked again after a while
   const Offset from = looking != nullptr ? looking->from : checking->from;
   if (answer.from != std::max(from, Offset{0})) return void(++state.counts.answers_ignored);
+  if (checking != nullptr && checking->probe >= Offset{0}) return stepped_back(state, moment, stream, answer);
   if (checking != nullptr) return checked(state, moment, stream, without_false_expiry(stream, answer));
   looked(state, moment, stream, without_false_expiry(stream, answer));
 }

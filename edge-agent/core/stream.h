@@ -78,6 +78,10 @@ struct Checking {
   Instant due{};
   std::uint32_t sendings = 0;
   bool batch_is_missed = false;  // under that epoch, which is too old to be believed
+  // The batch stands, but was written under `written_under`, so it may be a late copy. While `probe` is set, the
+  // check looks for what was delivered before it, and asks for the leader epoch of what stands there.
+  LeaderEpoch written_under{-1};
+  Offset probe{-1};
 };
 // Rule 7, first: all of `fences` until answered with success.
 struct Fencing {

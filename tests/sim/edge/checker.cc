@@ -195,11 +195,6 @@ void Checker::restored(int branch, const Store& image) {
   restored_at_[branch] = base_.now;
   for (const auto& [key, event] : ever_lost_)  // The image has to find out for itself.
     for (Copy& lost : event->put_back) lost.loss_was_plain = lost.loss_was_plain && !image.ever_had(key);
-  for (const agent::StreamRow& row : image.read().streams) {
-    const agent::Acknowledged& last = row.acknowledged;
-    known_to_images_.insert(
-        {row.topic, row.partition.value(), last.offset, last.producer, last.producer_epoch, last.first_sequence});
-  }
 }
 
 void Checker::published(int agent, int branch, const Store& store, const agent::PublishBatch& effect,
@@ -362,9 +357,6 @@ void Checker::judge_late(const Event& event, const EventKey& key, const Record& 
 void Checker::committed(const std::string& topic, std::int32_t partition, Offset base, const ContentPtr& content,
                         int branch, Instant published) {
   if (content->stranger) return;
-  const Standing standing{topic, partition, base, content->producer, content->epoch, content->first};
-  stands_.insert(standing);
-  if (const auto lost = lost_.find(standing); lost != lost_.end()) again_.insert(*lost);
   if (content->fence) {
     fence_stands_[content->producer] = {topic, partition, base};
     fence_lost_.erase(content->producer);
@@ -404,11 +396,6 @@ void Checker::put_back(const std::string& topic, std::int32_t partition, Offset 
     const auto& [at, number, offset] = fence.second;
     if (at != topic || number != partition || offset < from) return false;
     fence_lost_[fence.first] = base_.now;
-    return true;
-  });
-  std::erase_if(stands_, [&](const Standing& s) {
-    if (s.topic != topic || s.partition != partition || s.offset < from) return false;
-    lost_[s].insert(base_.now);
     return true;
   });
   auto& retained = retained_[{topic, partition}];

@@ -101,16 +101,6 @@ class Checker {
     bool has_left = false;  // its agent's log
     EventKey key = {};
   };
-  // A batch or fence at its place.
-  struct Standing {
-    std::string topic;
-    std::int32_t partition = 0;
-    Offset offset;
-    ProducerId producer{no_producer};
-    ProducerEpoch epoch;
-    Sequence first;
-    auto operator<=>(const Standing&) const = default;
-  };
   struct Stood {  // a record of a sensor, in the log
     Offset offset;
     EventKey key;
@@ -138,7 +128,6 @@ class Checker {
   bool is_named(const agent::Gap& gap, const Fact& fact);
   bool in_current(const EventKey& key) const;
   // excuses.cc
-  bool hidden_from_image(const Copy& copy) const;
   void note_doubts(Event& event, const Record& record, Copy& copy) const;
   static bool shows(const uplink::LookAnswer& look, const uplink::Sighting& sighting, const Copy& copy);
   void note_shown(int agent, const uplink::LookAnswer& look);
@@ -192,10 +181,6 @@ class Checker {
   std::map<std::pair<int, std::string>, WallMillis> newest_;             // timestamp, by branch and topic
   std::map<std::pair<std::string, std::int32_t>, Instant> put_back_at_;  // the last time
   std::map<std::pair<std::string, std::int32_t>, LeaderEpoch> epoch_before_restore_;
-  std::set<Standing> stands_;                                   // in the log
-  std::map<Standing, std::set<Instant>> lost_;                  // by a log that went back, when
-  std::map<Standing, std::set<Instant>> again_;                 // of these: it stands at its very place again
-  std::set<Standing> known_to_images_;                          // as acknowledged last, by an image that was put back
   std::set<std::uint64_t> dropped_;                             // messages that a full stream dropped by name
   std::map<int, Full> full_;                                    // by agent
   std::map<int, Told> told_;                                    // by agent

@@ -12,16 +12,6 @@ bool has_recovered(const agent::StreamRow* row, LeaderEpoch before_restore) {
 
 }  // namespace
 
-// Where image and log were both put back: what the image knows as acknowledged last was lost with this, and
-// stands at its very place again.
-bool Checker::hidden_from_image(const Copy& copy) const {
-  return std::any_of(known_to_images_.begin(), known_to_images_.end(), [&](const Standing& last) {
-    const auto again = again_.find(last);
-    return again != again_.end() && again->second.contains(copy.lost) && last.topic == copy.topic &&
-           last.partition == copy.partition && copy.offset <= last.offset;
-  });
-}
-
 void Checker::note_doubts(Event& event, const Record& record, Copy& copy) const {
   const agent::StreamRow* const row = stores_.at(event.agent)->stream(event.topic);
   copy.is_unplaced = (row != nullptr && row->log_replaced) || (copy.refilled && record.refill_epoch.value() < 0);
@@ -93,7 +83,7 @@ bool Checker::may_be_refilled_again(const Copy& copy) const {
 bool Checker::is_hidden_loss(const Copy& lost) const {
   const auto start = retained_from_.find({lost.topic, lost.partition});
   const bool is_passed = start != retained_from_.end() && lost.batch < start->second;
-  return (is_passed && !lost.loss_was_plain) || hidden_from_image(lost);
+  return is_passed && !lost.loss_was_plain;
 }
 
 // It lies in a run of missing numbers, of which the site's own server has lost half a modulus. The server has lost it

@@ -213,7 +213,7 @@ void LogModel::put_back() {
   if (p->end < hw) {
     if (twin)
       append_twin(*p, *first_lost);
-    else if (restored && last_lost.last() < hw)
+    else if (last_lost.last() < hw)
       append_late_copy(*p, last_lost);
   }
   std::vector<Waiting> waiting = std::move(p->waiting);
