@@ -100,7 +100,10 @@ class Bench {
     answer.to = to;
     answer.log_start = start;
     answer.leader_epoch = epoch;
-    answer.found_epoch = found_epoch.value_or(epoch);
+    const auto& expected = look.request.expected;
+    const bool stands =
+        expectation == uplink::Expectation::found && expected && expected->batch.producer_id != no_producer;
+    answer.found_epoch = found_epoch.value_or(stands ? std::min(epoch, expected->leader_epoch) : epoch);
     answer.expectation = static_cast<std::int8_t>(look.request.expected ? expectation : uplink::Expectation::not_asked);
     answer.sightings = std::move(seen);
     answers.looks.push_back(answer);
