@@ -12,16 +12,6 @@ bool has_recovered(const agent::StreamRow* row, LeaderEpoch before_restore) {
 
 }  // namespace
 
-// Where image and log were both put back: what the image knows as acknowledged last was lost with this, and
-// stands at its very place again.
-bool Checker::hidden_from_image(const Copy& copy) const {
-  return std::any_of(known_to_images_.begin(), known_to_images_.end(), [&](const Standing& last) {
-    const auto again = again_.find(last);
-    return again != again_.end() && again->second.contains(copy.lost) && last.topic == copy.topic &&
-           last.partition == copy.partition && copy.offset <= last.offset;
-  });
-}
-
 void Checker::note_doubts(Event& event, const Record& record, Copy& copy) const {
   const agent::StreamRow* const row = stores_.at(event.agent)->stream(event.topic);
   copy.is_unplaced = (row != nullptr && row->log_replaced) || (copy.refilled && record.refill_epoch.value() < 0);
@@ -46,34 +36,38 @@ void Checker::note_shown(int agent, const uplink::LookAnswer& look) {
     for (auto at = events_.lower_bound({s.origin, s.first});
          at != events_.end() && at->first.origin == s.origin && at->first.index <= s.last; ++at)
       for (Copy& copy : at->second.copies)
-        if (shows(look, s, copy) && !copy.shown_at) copy.shown_at = transactions_[agent];
+        if (shows(look, s, copy) && !copy.shown_at) {
+          copy.shown_at = transactions_[agent];
+          ever_shown_.emplace(at->first, &at->second);
+        }
 }
 
 // An agent may die before it has written down what a look showed. The first transaction may have been under way.
 void Checker::forget_shown(int agent) {
-  for (auto& [key, event] : events_)
-    for (Copy& copy : event.copies)
-      if (event.agent == agent && copy.shown_at && transactions_[agent] < *copy.shown_at + 2) copy.shown_at.reset();
+  for (const auto& [key, event] : ever_shown_)
+    for (Copy& copy : event->copies)
+      if (event->agent == agent && copy.shown_at && transactions_[agent] < *copy.shown_at + 2) copy.shown_at.reset();
 }
 
 // Call it before anything that makes a site's past look different: retention, and another restore.
 void Checker::note_plain_losses(const std::string& topic, std::int32_t partition) {
   const auto start = retained_from_.find({topic, partition});
-  for (auto& [key, event] : events_)
-    for (Copy& lost : event.put_back) {
+  for (const auto& [key, event] : ever_lost_)
+    for (Copy& lost : event->put_back) {
       if (lost.loss_was_plain || lost.partition != partition || lost.topic != topic) continue;
       if (start != retained_from_.end() && lost.batch < start->second) continue;
-      lost.loss_was_plain = event.has_left && has_recovered(stores_.at(event.agent)->stream(topic), lost.lost_under);
+      lost.loss_was_plain = event->has_left && has_recovered(stores_.at(event->agent)->stream(topic), lost.lost_under);
     }
 }
 
 void Checker::retention(const std::string& topic, std::int32_t partition, Offset start) {
   note_plain_losses(topic, partition);
-  for (auto& [key, event] : events_)
-    for (Copy& c : event.copies) {
+  auto& retained = retained_[{topic, partition}];
+  for (auto at = retained.begin(); at != retained.end() && at->first < start; at = retained.erase(at))
+    for (Copy& c : at->second->copies) {
       if (!c.retained || c.offset >= start || c.partition != partition || c.topic != topic) continue;
       c.retained = false;
-      c.expired_early = c.sent_under && !has_recovered(stores_.at(event.agent)->stream(topic), *c.sent_under);
+      c.expired_early = c.sent_under && !has_recovered(stores_.at(at->second->agent)->stream(topic), *c.sent_under);
     }
   retained_from_[{topic, partition}] = start;
 }
@@ -89,7 +83,7 @@ bool Checker::may_be_refilled_again(const Copy& copy) const {
 bool Checker::is_hidden_loss(const Copy& lost) const {
   const auto start = retained_from_.find({lost.topic, lost.partition});
   const bool is_passed = start != retained_from_.end() && lost.batch < start->second;
-  return (is_passed && !lost.loss_was_plain) || hidden_from_image(lost);
+  return is_passed && !lost.loss_was_plain;
 }
 
 // It lies in a run of missing numbers, of which the site's own server has lost half a modulus. The server has lost it
