@@ -271,7 +271,7 @@ function details(data, context) {
     h(
       'p',
       { class: 'lead' },
-      (d.state !== 'learning' || d.values.some((v) => v.missing || v.beyond) || isDown('watcher')) &&
+      (d.state !== 'learning' || d.values.some((v) => v.missing || (v.beyond && !d.alarms.length)) || isDown('watcher')) &&
         !isJustAlarmed &&
         ownState(d.alarms.length ? { ...d, alarms: [], values: d.values.filter((v) => v.missing) } : d),
       d.state !== 'learning' && meanings[d.state] && `. ${meanings[d.state]}`,

@@ -76,8 +76,10 @@ function measured(id, name) {
 
 const nameOf = (row) => `${row.room} ${row.is_room ? '' : row.title}`.trim();
 const byName = (a, b) => byText(nameOf(a), nameOf(b));
+// A phone has no room for the column with the age.
+const ageIfOld = (ms, now) => now - ms > freshMs && [', ', ago(ms, now)];
 const sensorState = (v) => [
-  h('span', { class: 'muted' }, valueAge(v.device, v, Date.now())),
+  h('span', { class: 'muted' }, valueAge(v.device, v, Date.now()) || ageIfOld(v.event_ms, Date.now())),
   (!['ok', 'learning'].includes(v.device.state) || v.device.mutes.length > 0) && [' ', deviceState(v.device)],
 ];
 
@@ -152,7 +154,7 @@ export function coldRooms(listed, now) {
       'li',
       {},
       rowLink(row, [
-        h('span', { class: 'muted' }, row.title, now - row.event_ms > freshMs && [', ', ago(row.event_ms, now)]),
+        h('span', { class: 'muted' }, row.title, ageIfOld(row.event_ms, now)),
         degrees(row.temperature_c),
       ]),
       status('warning', `${degrees(-row.difference)} below setpoint`),

@@ -116,7 +116,7 @@ class Night:
         self.page.run('location.hash = arguments[0]', f'#/{address}')
 
     def look(self, name, pattern):
-        self.page.shows(f'^(?![^]*(Loading|Reading)…)[^]*{pattern}')
+        self.page.shows(f'^(?![^]*(Loading…|Reading…|watcher has stopped))[^]*{pattern}')
         for width in (1400, 390):
             self.page.resize(width)
             assert not self.page.run('return document.documentElement.scrollWidth > innerWidth'), name

@@ -111,7 +111,7 @@ def start_workers():
 
 
 @pytest.fixture(scope='module')
-def programs():
+def programs(opened_world):  # noqa: ARG001
     require_browser()
     with Sites('nyc', 'plain'):
         tell_health('nyc', name='Linden Court Residential Care Home, East Wing', zone=ZONE.key)
