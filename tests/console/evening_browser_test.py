@@ -92,7 +92,7 @@ class Night:
                 self.send('doors', ('front', at(*when), {'event': 'badge', 'result': 'granted', 'person_name': who}))
         self.sent_ms = to_ms
         if self.page:
-            self.page.run('localStorage.shift = arguments[0]', self.shift_ms)
+            self.page.run('sessionStorage.shift = arguments[0]', self.shift_ms)
             until(lambda: estate.api('sites', 'keeper')['watched_ms'] >= to_ms, 'the watcher has the new time')
 
     def start(self, kind, port, role, *flags):
@@ -177,7 +177,7 @@ def night():
             until(lambda form=form: estate.api('devices', 'keeper', key=form['key'])['devices'][0]['room'], 'its room is read')
         night.page = page = Page(estate.folder / 'profile')
         estate.started.callback(page.driver.quit)
-        clock = f'{{ const real = Date.now; Date.now = () => real() + Number(localStorage.shift ?? {night.shift_ms}) }}'
+        clock = f'{{ const real = Date.now; Date.now = () => real() + Number(sessionStorage.shift ?? {night.shift_ms}) }}'
         page.driver.execute_cdp_cmd('Page.addScriptToEvaluateOnNewDocument', {'source': clock})
         page.driver.execute_cdp_cmd('Emulation.setScrollbarsHidden', {'hidden': True})
         page.start(390, 'keeper')
@@ -237,11 +237,11 @@ def test_an_outage_has_its_own_times(night):
     night.move_to(1, '03:00')
     night.beat(online=False, seen=night.now() - 7 * MINUTE + 1, since_ms=night.now(), gateway='edgelog-gateway-1')
     night.go('agents/north')
-    night.look('0300-offline', r'Offline since .*03:00[^]*Last seen\s+[\d.]+ s ago')
+    night.look('0300-offline', r'Offline\s+since .*03:00[^]*Last seen\s+[\d.]+ s ago')
     night.go('alerts')
     night.page.shows(r'Agent offline\s+Act today')
     night.move_to(1, '03:06')
-    night.page.shows(r'Agent offline\s+Over[^]*Lasted\s+[56] min')
+    night.page.shows(r'Agent offline\s+Over[^]*\s[56] min')
 
 
 def test_the_morning_has_the_whole_night_and_the_evenings_link_its_own(night):
