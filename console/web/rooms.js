@@ -153,10 +153,7 @@ export function coldRooms(listed, now) {
     h(
       'li',
       {},
-      rowLink(row, [
-        h('span', { class: 'muted' }, row.title, ageIfOld(row.event_ms, now)),
-        degrees(row.temperature_c),
-      ]),
+      rowLink(row, [h('span', { class: 'muted' }, row.title, ageIfOld(row.event_ms, now)), degrees(row.temperature_c)]),
       status('warning', `${degrees(-row.difference)} below setpoint`),
       row.sensors.length > 1 && h('span', { class: 'muted' }, `Mean of ${row.sensors.map(sensorTitle).join(', ')}`),
       row.sensors.every((v) => !['ok', 'learning'].includes(v.device.state)) && deviceState(row.sensors[0].device),

@@ -60,7 +60,7 @@ def test_three_questions(page, width):
     page.tap('Most energy last month')
     page.shows('^(?![^]*(Loading|Reading)…)')
     page.tap('Download CSV')
-    (sheet,) = until(lambda: list(estate.folder.glob('profile/sites-*.csv')), 'the list of sites is saved')
+    (sheet,) = until(lambda: list(estate.folder.glob('profile/sites-*.csv')), lambda: page.run('return document.body.innerText'))
     assert 'Energy in kWh' in sheet.read_text()
     sheet.unlink()
 
