@@ -32,7 +32,8 @@ async function charts(url, told) {
     live = { site: 'logged', state: 'ok', last_ms: end_ms, silent_after_ms: 3 * pace_ms, values: [] };
   const ask = async (query) => {
     const given = new URLSearchParams(Object.entries(query).filter(([, value]) => value));
-    return (await fetch(`${url}/api/v1/topics/gappy/series?${given}`)).json();
+    // On a busy machine, the console may close an idle connection just as it is used again.
+    return (await fetch(`${url}/api/v1/topics/gappy/series?${given}`, { headers: { connection: 'close' } })).json();
   };
   let checked = 0;
   for (const [key, own] of Object.entries(gaps))
