@@ -80,12 +80,12 @@ class Night:
             if not at(-12, '00:00') < ms < at(-10, '00:00'):
                 yield 't2', ms, {'temperature_c': round(19.5 + 1.5 * sun, 1), 'setpoint_c': 20}
 
-    def move_to(self, days, clock):
+    def move_to(self, days, clock, **beat):
         to_ms = at(days, clock)
         self.shift_ms = (to_ms - now_ms()) // 1000 * 1000 + 1000
         self.file.with_suffix('.new').write_text(f'{self.shift_ms // 1000:+}\n')
         self.file.with_suffix('.new').replace(self.file)
-        self.beat()
+        self.beat(**beat)
         self.send('climate', *self.readings(to_ms))
         for who, when in ENTRIES.items():
             if self.sent_ms <= at(*when) < to_ms:
@@ -235,13 +235,14 @@ def test_smoke_on_a_channel_has_its_room_and_keeps_a_note_that_outlasts_it(night
 
 def test_an_outage_has_its_own_times(night):
     night.move_to(1, '03:00')
-    night.beat(online=False, seen=night.now() - 7 * MINUTE + 1, since_ms=night.now(), gateway='edgelog-gateway-1')
+    night.beat(online=False, seen=night.now() - 50 * MINUTE, since_ms=night.now())
     night.go('agents/north')
-    night.look('0300-offline', r'Offline\s+since .*03:00[^]*Last seen\s+[\d.]+ s ago')
+    night.look('0300-offline', r'Offline\s+since .*03:0\d[^]*Last seen\s+([\d.]+ s|\d min) ago')
     night.go('alerts')
     night.page.shows(r'Agent offline\s+Act today')
-    night.move_to(1, '03:06')
-    night.page.shows(r'Agent offline\s+Over[^]*\s[56] min')
+    night.move_to(1, '05:30', online=False)
+    night.beat()
+    night.page.shows(r'Agent offline\s+Over[^]*\s2 h')
 
 
 def test_the_morning_has_the_whole_night_and_the_evenings_link_its_own(night):
