@@ -314,7 +314,8 @@ Status Restoration::build_log(const Path& staging) {
     if (!moves) return moves.error();
     if (later_logins_) TRY(keep_later_tables(*present_, store, inventory.controller, plan_.heading.at));
     TRY(later_erasures_.add_records(store, inventory.controller, plan_));
-    return lost_imports_.add_records(store, inventory.controller, later_erasures_.replacing_imports(), plan_.heading.at);
+    return lost_imports_.add_records(store, inventory.controller, later_erasures_.replacing_imports(),
+                                     plan_.heading.at);
   });
   TRY(builder.finish(replaced));
   std::vector<std::string> losses = rollback_lines(rollbacks);

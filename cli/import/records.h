@@ -33,7 +33,7 @@ struct ImportRecord {
   std::string meters = {};        // a JSON array for the console; empty for those of 0.7
   std::string thermometers = {};  // likewise; empty if it has none
   bool makes_total = false, undone = false;
-  bool lost = false;  // A restore has taken its events from the log.
+  bool lost = false;                                          // A restore has taken its events from the log.
   std::map<std::uint32_t, LastInterval> last_intervals = {};  // by device_hash(), of devices with the use of intervals
   // As in ImportSummary.
   std::int64_t total_ms = unknown;

@@ -20,7 +20,7 @@ from procs import Process, dies_with, find_mosquitto, get, port_answers, write_t
 
 from tests.connect.databases import Postgres
 from tests.history import folder
-from tests.history.model import QUERIES, SHORT_MS, ZONES, Event, Model
+from tests.history.model import QUERIES, SHORT_MS, ZONES, Event
 from tests.support import harness
 from tests.support.agent import Agent
 from tests.support.alerting import Webhook
@@ -62,9 +62,8 @@ class Backup:
     """With what has happened since, as far as no site resends it."""
 
     file: Path
-    model: Model  # at its time
-    imports: set  # likewise
-    time_ms: int
+    folders: int  # how many had been applied
+    imports: set  # the names of those that it has
     prices: list = field(default_factory=list)  # records of the owner's producer
     repeats: list = field(default_factory=list)  # each is a function of the world, and repeats a command
 

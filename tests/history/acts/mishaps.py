@@ -1,6 +1,5 @@
 """Retention, kills, outages and restores."""
 
-import copy
 import re
 
 from tests.history import folder
@@ -72,7 +71,7 @@ def stop(world, program):
 @act(weight=2)
 def back_up(world):
     require(world.log.name == 'cloud-broker' and not world.backup)
-    world.backup = Backup(world.folder / f'backup-{now_ms()}', copy.deepcopy(world.model), set(world.imports), now_ms())
+    world.backup = Backup(world.folder / f'backup-{now_ms()}', len(world.model.folders), set(world.imports))
     world.performs('backup', world.backup.file, '--root', world.root)
 
 
@@ -91,18 +90,15 @@ def restore(world):
     settle(world)
     for name in SERVICES:
         world.take_down(name)
-    consumers = [program for name, program in world.programs.items() if name.startswith('consumer')]
-    for consumer in consumers:
-        consumer.kill()
+    for name in [name for name in world.programs if name.startswith('consumer')]:
+        world.programs.pop(name).kill()  # The next comparison starts it again, once its topic exists.
     world.log.stop()
     said = world.performs('restore', backup.file, '--root', world.root, '--yes').text
     world.log.start()
     world.produce('prices', backup.prices)
     world.edgelog('restore', '--take-over', '--root', world.root)
-    for consumer in consumers:
-        consumer.start()
     world.bring_all_up()
-    if len(world.model.folders) > len(backup.model.folders):
+    if len(world.model.folders) > backup.folders:
         world.performs('apply', world.write_folder(world.model.folder), '--root', world.root, '--yes')
     if lost := re.findall(r'edgelog import --undo (\w+)`', said):
         for name in world.imports.keys() - backup.imports:
