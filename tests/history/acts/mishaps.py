@@ -7,7 +7,6 @@ from tests.history.acts.common import (
     act,
     require,
 )
-from tests.history.model import ZONES
 from tests.history.readers import send_pulses, settle
 from tests.history.world import EVENT_TOPICS, SERVICES, Backup, now_ms
 
