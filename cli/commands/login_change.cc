@@ -7,12 +7,12 @@
 #include "cli/commands/open_cluster.h"
 #include "cli/commands/revoked.h"
 #include "cli/commands/wildcard_rights.h"
-#include "cli/erase/rights.h"
 #include "cli/import/undo_rights.h"
 #include "cli/lake/offer_rights.h"
 #include "common/uplink/names.h"
+#include "erase/request/request.h"
+#include "erase/run/rights.h"
 #include "lake/reader/offers.h"
-#include "lake/requests/request.h"
 #include "ops/adapters/terminal.h"
 #include "ops/kafka/brokers.h"
 #include "ops/kafka/sites.h"
@@ -160,6 +160,7 @@ Status add_protections(Cluster& cluster, LoginEffects& effects) {
   TRY(add_trail_denials(cluster, change));
   protect_own_topics(effects.request.rights, rights_after(change), change);
   TRY(protect_command_topics(cluster, rights_after(change), effects));
+  TRY(protect_table_versions(cluster, rights_after(change), change));
   if (cluster.topic(lake::erasures_topic)) erasing::keep_requests_private(change);
   return share_offers(cluster, effects);
 }

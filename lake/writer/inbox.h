@@ -9,7 +9,7 @@
 #include "common/bucket/bucket.h"
 #include "common/rdkafka/follower.h"
 #include "common/rdkafka/writer.h"
-#include "lake/requests/request.h"
+#include "erase/request/request.h"
 #include "lake/writer/side_reader.h"
 
 namespace edgelog::lake {

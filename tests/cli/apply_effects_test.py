@@ -19,6 +19,7 @@ QUERY = 'sql = "SELECT key, n FROM climate"\nfrom.climate = { n = "number" }\nto
 SINK = '[sink.report]\nconnection = "building"\ntopics = ["plain"]\n'
 SOURCE = '[source.rooms]\nconnection = "building"\ntable = "rooms"\n'
 HOURLY = 'sql = "SELECT key, count(*) AS n FROM climate GROUP BY key"\nfrom.climate = {}\nto = "hourly"\nwindow = "1h"\n'
+TOTAL = HOURLY.replace('count(*)', "count(*) + coalesce(previous(key, 'n'), 0)")
 SPLIT = 'sql = "SELECT key FROM climate UNION ALL SELECT key FROM weather"\nfrom = { climate = {}, weather = {} }\n'
 SPLIT += 'to = "both"\nwindow = "1h"\nsplit = true\n'
 TOPICS = '[climate]\npartitions = 1\n'
@@ -64,6 +65,7 @@ class Effects(PipelineServer):
             ({'queries/half.toml': HOURLY.replace('count(*)', 'count(*) / 2').replace('"hourly"', '"half"')}, 'whole numbers'),
             ({'topics.toml': TOPICS + 'retention = "90m"\n'}, 'topic climate keeps its records for only 90m'),
             ({'queries/long.toml': HOURLY.replace('1h', '1mo').replace('"hourly"', '"long"')}, 'for only 7d'),
+            ({'queries/total.toml': TOTAL}, 'previous() needs a topic of its own'),
             ({'topics.toml': TOPICS + '[weather]\n', 'queries/both.toml': SPLIT}, 'equal numbers of partitions'),
             ({'queries/a/copy.toml': QUERY.replace('plain', 'b'), 'queries/twin.toml': QUERY}, 'the query copy has written'),
             (renamed_sink, 'plain twice, since the sink report has written'),
@@ -155,6 +157,7 @@ class Effects(PipelineServer):
                 for name, text in files.items():
                     (folder / name).write_bytes(text.rstrip().replace('\n', line_end).encode(encoding))
                 self.on_server('plan', folder=folder)
+        self.plan(files | {'queries/a/rooms.csv': '"key";"room";\n"home/hall";"Café";\n;;\n'}, code=0)
         edited = self.plan(files | {'queries/a/rooms.csv': 'key,room\nhome/hall,Bar\n'})
         self.assertRegex(edited, 'past windows keep the rows.*edgelog recompute lookup --from DATE --table rooms')
 
@@ -183,6 +186,7 @@ class Effects(PipelineServer):
         self.addCleanup(self.workers.stop)
         self.workers.start()
         self.apply({'topics.toml': '[doors]\nlake = "3650d"\n[energy]\nlake = "9999d"\n'}, '--timeout', '60s')
+        self.edgelog('topic', 'create', 'energy', '--if-absent')
         self.edgelog('produce', 'energy', '--key', 'home/meter', stdin='{"n":1}\n{"n":2}\n')
         shorter = {'topics.toml': '[doors]\nlake = "3650d"\n[energy]\nlake = "1s"\n'}
         harness.until(lambda: 'more than 1s, about 2 rows at once' in self.plan(shorter), 'the rows are counted', 240, pause=2)

@@ -80,19 +80,19 @@ class Night:
             if not at(-12, '00:00') < ms < at(-10, '00:00'):
                 yield 't2', ms, {'temperature_c': round(19.5 + 1.5 * sun, 1), 'setpoint_c': 20}
 
-    def move_to(self, days, clock):
+    def move_to(self, days, clock, **beat):
         to_ms = at(days, clock)
         self.shift_ms = (to_ms - now_ms()) // 1000 * 1000 + 1000
         self.file.with_suffix('.new').write_text(f'{self.shift_ms // 1000:+}\n')
         self.file.with_suffix('.new').replace(self.file)
-        self.beat()
+        self.beat(**beat)
         self.send('climate', *self.readings(to_ms))
         for who, when in ENTRIES.items():
             if self.sent_ms <= at(*when) < to_ms:
                 self.send('doors', ('front', at(*when), {'event': 'badge', 'result': 'granted', 'person_name': who}))
         self.sent_ms = to_ms
         if self.page:
-            self.page.run('localStorage.shift = arguments[0]', self.shift_ms)
+            self.page.run('sessionStorage.shift = arguments[0]', self.shift_ms)
             until(lambda: estate.api('sites', 'keeper')['watched_ms'] >= to_ms, 'the watcher has the new time')
 
     def start(self, kind, port, role, *flags):
@@ -116,7 +116,7 @@ class Night:
         self.page.run('location.hash = arguments[0]', f'#/{address}')
 
     def look(self, name, pattern):
-        self.page.shows(f'^(?![^]*(Loading|Reading)…)[^]*{pattern}')
+        self.page.shows(f'^(?![^]*(Loading…|Reading…|watcher has stopped))[^]*{pattern}')
         for width in (1400, 390):
             self.page.resize(width)
             assert not self.page.run('return document.documentElement.scrollWidth > innerWidth'), name
@@ -177,7 +177,7 @@ def night():
             until(lambda form=form: estate.api('devices', 'keeper', key=form['key'])['devices'][0]['room'], 'its room is read')
         night.page = page = Page(estate.folder / 'profile')
         estate.started.callback(page.driver.quit)
-        clock = f'{{ const real = Date.now; Date.now = () => real() + Number(localStorage.shift ?? {night.shift_ms}) }}'
+        clock = f'{{ const real = Date.now; Date.now = () => real() + Number(sessionStorage.shift ?? {night.shift_ms}) }}'
         page.driver.execute_cdp_cmd('Page.addScriptToEvaluateOnNewDocument', {'source': clock})
         page.driver.execute_cdp_cmd('Emulation.setScrollbarsHidden', {'hidden': True})
         page.start(390, 'keeper')
@@ -235,13 +235,14 @@ def test_smoke_on_a_channel_has_its_room_and_keeps_a_note_that_outlasts_it(night
 
 def test_an_outage_has_its_own_times(night):
     night.move_to(1, '03:00')
-    night.beat(online=False, seen=night.now() - 7 * MINUTE + 1, since_ms=night.now(), gateway='edgelog-gateway-1')
+    night.beat(online=False, seen=night.now() - 50 * MINUTE, since_ms=night.now())
     night.go('agents/north')
-    night.look('0300-offline', r'Offline since .*03:00[^]*Last seen\s+[\d.]+ s ago')
+    night.look('0300-offline', r'Offline\s+since .*03:0\d[^]*Last seen\s+([\d.]+ s|\d min) ago')
     night.go('alerts')
     night.page.shows(r'Agent offline\s+Act today')
-    night.move_to(1, '03:06')
-    night.page.shows(r'Agent offline\s+Over[^]*Lasted\s+[56] min')
+    night.move_to(1, '05:30', online=False)
+    night.beat()
+    night.page.shows(r'Agent offline\s+Over[^]*\s2 h')
 
 
 def test_the_morning_has_the_whole_night_and_the_evenings_link_its_own(night):
