@@ -6,9 +6,10 @@
 
 namespace edgelog::streams {
 
-// A topic that does not exist, or that the login may not see, has none.
-Result<ZoneLabels> read_kept_zones(const Assignment& task, const std::atomic<bool>& stop);
-// With the next commit. False if the login may not use the topic.
-Result<bool> send_kept_zones(const ZoneLabels& zones, Publisher& publisher);
+// Fills `kept` and `former`. A new query keeps only what `edgelog migrate` has brought along. A topic that does not
+// exist, or that the login may not see, has none.
+Status read_kept_zones(const Assignment& task, bool is_new, SiteClocks::Start& start, const std::atomic<bool>& stop);
+// With the next commit, once Publisher::open_tables_topic() has allowed it.
+Status send_kept_zones(const ZoneLabels& zones, Publisher& publisher);
 
 }  // namespace edgelog::streams

@@ -98,8 +98,7 @@ Status give_each_site_its_zone(const Assignment& task, const MaybeEarlierRun& ea
                                const std::atomic<bool>& stop) {
   SiteClocks::Start start{task.environment.zone_labels, std::move(usual)};
   const bool goes_on = earlier && follows_sites(*earlier);
-  ZoneLabels& stored = goes_on ? start.kept : start.former;
-  if (query.has_days()) stored = TAKE(read_kept_zones(task, stop));
+  if (query.has_days()) TRY(read_kept_zones(task, !goes_on, start, stop));
   return SiteClocks::give_to(query, std::move(start));
 }
 

@@ -312,10 +312,11 @@ Status Task::deliver() {
 Status Task::save_zones() {
   TRY(query_.sites->state());
   const ZoneLabels unsaved = query_.sites->take_unsaved();
-  if (unsaved.empty() || !are_zones_kept_) return Ok{};
-  are_zones_kept_ = TAKE(send_kept_zones(unsaved, *publisher_));
-  ++uncommitted_.notes;
-  return Ok{};
+  if (unsaved.empty()) return Ok{};
+  if (!may_keep_zones_.has_value()) may_keep_zones_ = TAKE(publisher_->open_tables_topic());
+  if (!*may_keep_zones_) return Ok{};
+  uncommitted_.notes += unsaved.size();
+  return send_kept_zones(unsaved, *publisher_);
 }
 
 Status Task::send() {
@@ -415,7 +416,7 @@ std::string Task::problem() {
         "its input in a lake, or raise retention.ms beyond the length of a window",
         query_.path, text::format_iso8601(WallMillis{engine_->partial()}));
   if (!corrector_->problem().empty()) return query_.path + ": " + corrector_->problem();
-  if (!are_zones_kept_) return lacks_tables_topic(query_, "the time zones of its sites");
+  if (!may_keep_zones_.value_or(true)) return lacks_tables_topic(query_, "the time zones of its sites");
   if (std::string problem = versions_->problem(); !problem.empty()) return problem;
   if (!retention_problem_.empty()) return retention_problem_;
   if (std::string problem = upstream_->problem(); !problem.empty()) return problem;

@@ -107,7 +107,7 @@ class Task {
   Uncommitted uncommitted_;
   bool windows_due_ = false, saw_late_ = false, has_worked_ = false;
   bool has_stale_rows_ = false;
-  bool are_zones_kept_ = true;  // False: the login may not use the topic of table versions.
+  std::optional<bool> may_keep_zones_;  // whether the login may use the topic of table versions; unknown until needed
 };
 
 }  // namespace edgelog::streams
