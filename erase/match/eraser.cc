@@ -86,7 +86,13 @@ bool Eraser::applies(const Erasure& erasure, const Rows& rows, std::size_t row) 
   const std::int64_t start = *time_us / 1000;
   const auto stated_end = is_result ? results_.window_end_ms(rows, row) : std::nullopt;
   const std::int64_t end = std::max(start + 1, stated_end.value_or(start + span.window_ms));
-  return (!request.from || end > request.from->value()) && (!request.to || start - span.back_ms < request.to->value());
+  const std::int64_t from = request.from.value_or(WallMillis{INT64_MIN}).value();
+  const std::int64_t to = request.to.value_or(WallMillis{INT64_MAX}).value();
+  if (end <= from || start - span.back_ms >= to) return false;
+  // A window that reaches beyond the period may get another holder's events later. A sink's row has no offset, but its
+  // table is searched when the request arrives.
+  const bool is_shared = span.open_from && (start < from || end > to) && results_.is_replaceable(rows, row);
+  return !is_shared || erasure.reach.has_written(rows, row) || rows.cell(fixed::offset, row) == -1;
 }
 
 // The request is stored after its import, so the reach has that too, and only the arrival tells them apart.

@@ -141,7 +141,7 @@ void RowEvents::add(StoredRows::Cells cells, lake::Schema& schema, lake::Rows& r
   for (const auto& [role, name] :
        {std::pair{Role::query, "edgelog.query"}, std::pair{Role::import, text::import_header}})
     if (!parts.cells[role].empty()) headers.push_back({name, parts.cells[role]});
-  lake::Event event{.at_ms = stored_time(parts.cells[Role::timestamp]).value_or(-1), .key = {}, .value = parts.value};
+  lake::Event event{0, -1, stored_time(parts.cells[Role::timestamp]).value_or(-1), {}, parts.value};
   event.headers = headers;
   if (parts.cells.contains(Role::key)) event.key = parts.cells[Role::key];
   lake::QueryResult result{.query = "?"};  // No verdict rests on its name.

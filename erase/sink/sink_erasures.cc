@@ -19,6 +19,8 @@ bool deletes_stored_rows(const lake::Request* request) {
   return request->version == lake::everywhere_version || request->version == lake::undo_version;
 }
 
+bool spares_later_results(const lake::Request* request) { return request->results && request->results->open_from; }
+
 // A row of edgelog_offsets under a name that no topic can have. With the topic's own name it could be too long.
 Place note_place(const ops::SinkReport& report, const std::string& id) {
   return {fmt::format("erased/{}/{:x}", id.substr(0, 64), fnv1a(report.topic)),
@@ -113,7 +115,9 @@ Status SinkErasures::obey_in_tables(Task& task) {
     for (const auto& [what, step] : found.copies) report.copies.push_back({what, step});
   }
   task.tables = std::move(found.searched);
-  if (task.tables.empty()) return Ok{};
+  // Without a note, a table that is created later would be searched at the next start, and lose later results.
+  if (task.tables.empty() && (found.is_present_owners || std::ranges::none_of(task.requests, spares_later_results)))
+    return Ok{};
   task.notes = TAKE(sink_.store->offsets());
   const Status erased = erase(task, false);
   const Status undone = erase(task, true);
@@ -173,7 +177,7 @@ Status SinkErasures::erase(Task& task, bool undoes) {
     for (std::size_t i = 0; i < due.size(); ++i) add_outcome(in_table[i], obeyed[i]);
     if (restores) TRY(task.restore(task.reports.front().topic));
   }
-  return note(task, obeyed, has_searched);
+  return note(task, obeyed, has_searched || task.tables.empty());
 }
 
 // One partition has the count of rows, so that their sum is right.

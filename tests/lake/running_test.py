@@ -86,6 +86,30 @@ class Years(harness.TestCase):
         world.trim('out-recent')
         self.assertEqual(sorted((row['key'], row['wh']) for row in world.ask('SELECT key, wh FROM "out-recent"')), wanted)
 
+    def test_a_window_that_the_erased_period_cuts_takes_later_events_of_the_next_holder(self):
+        world, queries = self.world, self.queries
+        for key in ('north/a', 'north/b'):
+            self.send(key, 5)
+        queries.add('days', *SUMS, 'window = "1d"', 'zone = "UTC"')
+        queries.restart()
+        sink = Sink(world, 'out-days')
+        until(lambda: len(sink.rows('key')) == 2, 'the sink has the results')
+        noon = datetime.fromtimestamp((day(5) + DAY_MS // 2) / 1000, UTC).isoformat()
+        world.edgelog('erase', 'climate', '--where', 'key=north/a', '--to', noon, '--yes')
+        self.assertEqual(sink.rows('key'), [('north/b',)])
+        world.produce('climate', [timed('north/a', day(4) - 1, int(time.time() * 1000), wh=5)])
+        wanted = [('north/a', 5), ('north/b', 1)]
+        until(lambda: sorted(sink.rows('key, wh')) == wanted, 'the sink has the later result')
+
+        sink.process.stop()
+        sink.database.unlink()
+        sink.process.start()
+        until(lambda: sorted(sink.rows('key, wh')) == wanted, 'a new table has it too')
+        sink.process.stop()
+        sink.process.start()
+        world.edgelog('erase', 'climate', '--where', 'key=north/nobody', '--yes')
+        self.assertEqual(sorted(sink.rows('key, wh')), wanted)
+
     def test_results_are_read_from_the_lake_with_the_last_correction_of_each(self):
         world, queries = self.world, self.queries
 
