@@ -115,7 +115,7 @@ Offset offset_of_found(const uplink::LookAnswer& answer, ProducerId origin, Even
   const bool is_overtaking = std::ranges::any_of(answer.sightings, [&](const uplink::Sighting& s) {
     return !s.is_fence && s.last < index && s.offset > holder->offset;
   });
-  return is_overtaking ? answer.to + -1 : answer.to;
+  return answer.to + (is_overtaking ? -2 : -1);
 }
 
 Offset look_back_from(const StreamRow& row, Offset limit) {

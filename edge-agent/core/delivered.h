@@ -14,8 +14,8 @@ inline constexpr std::size_t delivered_spans_merged = 24, delivered_spans_max = 
 // Spans are merged so that their length in time grows with their age.
 void note_delivered(std::vector<DeliveredSpan>& spans, const DeliveredSpan& span);
 
-// The offset of a span whose first event a look has found. That is the look's end, or one less if earlier events stand
-// behind it, which keeps the two spans apart.
+// The offset of a span whose first event a look has found. That is the last offset that the look has read, so what
+// stands there vouches for the span. It is one less if earlier events stand behind it, which keeps the two spans apart.
 Offset offset_of_found(const uplink::LookAnswer& answer, ProducerId origin, EventIndex index);
 
 // A partition may hold years, so the look after a restore steps back span by span. It may begin at the last batch of a

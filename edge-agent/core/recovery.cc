@@ -185,9 +185,8 @@ void stepped_back(State& state, Moment moment, Stream& stream, const uplink::Loo
 }
 
 void doubt_batch(State& state, Stream& stream, const uplink::LookAnswer& answer) {
-  auto& checking = std::get<Checking>(stream.state);
-  checking.written_under = answer.found_epoch;
-  checking.told = std::max(answer.leader_epoch, answer.found_epoch);
+  stream.state =
+      Checking{.told = std::max(answer.leader_epoch, answer.found_epoch), .written_under = answer.found_epoch};
   step_back(state, stream, look_back_from(stream.row, stream.row.acknowledged.offset), false);
 }
 
@@ -252,10 +251,8 @@ bool fence_more(State& state, Stream& stream, const uplink::LookAnswer& answer) 
 void looked(State& state, Moment moment, Stream& stream, const uplink::LookAnswer& answer) {
   // A leader that was deposed and does not know it may answer for the log as it was before the fence.
   if (answer.leader_epoch < stream.fence_epoch && !stale_for_long(state, moment, stream)) return;
-  // A recovery has fenced already, so it may as well find out about a late copy as it does about a loss.
   const bool replaced =
-      !stream.row.went_back && (answer.expectation == static_cast<std::int8_t>(uplink::Expectation::replaced) ||
-                                may_be_late_copy(stream, answer));
+      !stream.row.went_back && answer.expectation == static_cast<std::int8_t>(uplink::Expectation::replaced);
   if (replaced && !has_taken_fences(stream, answer) && !believed(state, moment, stream, answer)) return;
   stream.stale_since = never;
   if (replaced) return went_back(state, stream, answer.leader_epoch);
@@ -264,6 +261,9 @@ void looked(State& state, Moment moment, Stream& stream, const uplink::LookAnswe
     const bool covered = covers_the_loss(stream.row, answer) && answer.from <= answer.to;
     stream.row.look_from = covered ? answer.from : std::max(Offset{0}, std::min(answer.from, answer.to) + -1);
     if (!covered) return begin_look(state, stream);
+  } else if (may_be_late_copy(stream, answer)) {
+    must_resolve(state, stream.lanes.front(), stream.cause.reason);  // The recovery starts over after the check.
+    return doubt_batch(state, stream, answer);
   } else if (look_from_less(state, stream, answer.leader_epoch)) {
     stream.row.leader_epoch = answer.leader_epoch;
     return begin_look(state, stream);

@@ -30,15 +30,16 @@ struct LateCopy : testing::Test {
   void answer(const agent::PublishLook& look) {
     std::vector<uplink::Sighting> sightings;
     for (const Stored& stored : log)
-      if (stored.ours && stored.ours->offset >= look.request.from && !look.request.check_only)
+      if (stored.ours && stored.ours->offset >= std::max(look.request.from, start) && !look.request.check_only)
         sightings.push_back(*stored.ours);
     const std::int64_t at = look.request.expected ? look.request.expected->offset.value() : 0;
-    b.answer_look(look, end(), sightings, at == 3 ? uplink::Expectation::found : uplink::Expectation::replaced,
-                  Offset{0}, LeaderEpoch{2}, LeaderEpoch{log.at(static_cast<std::size_t>(at)).epoch});
+    b.answer_look(look, end(), sightings,
+                  at == acknowledged ? uplink::Expectation::found : uplink::Expectation::replaced, start,
+                  LeaderEpoch{2}, LeaderEpoch{log.at(static_cast<std::size_t>(at)).epoch});
   }
   // Answers fences and looks until the agent has no more.
   void serve() {
-    for (std::size_t fences = 0, looks = 0; fences < b.fences.size() || looks < b.looks.size(); b.tick()) {
+    for (; fences < b.fences.size() || looks < b.looks.size(); b.tick()) {
       ASSERT_LT(looks, 20U);
       if (fences == b.fences.size()) {
         answer(auto(b.looks[looks++]));
@@ -63,6 +64,9 @@ struct LateCopy : testing::Test {
   Bench b;
   ProducerId id{no_producer};
   std::vector<Stored> log;
+  std::size_t fences = 0, looks = 0;  // that were answered
+  Offset start{0};
+  std::int64_t acknowledged = 3;  // the offset of the last such batch
 };
 
 TEST_F(LateCopy, HidesNoLossWhereEpochsDoNotLeap) {  // seed 600000010244
@@ -86,6 +90,9 @@ TEST_F(LateCopy, HidesNoLossFromARecovery) {
   b.pass(milliseconds(20));
   b.answer(b.last_batch(), static_cast<std::int16_t>(wire::ErrorCode::invalid_producer_epoch));
   serve();
+  b.list(end(), LeaderEpoch{2});  // The agent has waited for a list, which would name a deletion.
+  b.pass(seconds(60));
+  serve();
   expect_lost(2);
 }
 
@@ -98,6 +105,39 @@ TEST_F(LateCopy, AnElectionThatTheGatewayHadMissedCostsNoFenceAndNoLongRead) {
   b.pass(milliseconds(20));
   b.answer(b.last_batch(), 0, Offset{4}, LeaderEpoch{2});
   EXPECT_TRUE(b.core->all_acknowledged());
+}
+
+TEST_F(LateCopy, ARecoveryDoesNotTakeThatElectionForALoss) {
+  log[3].epoch = 2;
+  b.take("climate");
+  b.pass(milliseconds(20));
+  b.answer(b.last_batch(), static_cast<std::int16_t>(wire::ErrorCode::invalid_producer_epoch));
+  serve();
+  b.pass(milliseconds(20));
+  EXPECT_EQ(b.core->counts().went_back, 0U);
+  EXPECT_NE(b.last_batch().batch.producer, id);
+}
+
+// Only an upper bound is known of where a recovery has found event 4. Retention has passed the event, but not the
+// bound.
+TEST_F(LateCopy, WhatARecoveryFoundAndRetentionTookIsNoLoss) {  // seed 700000004071
+  b.take("climate");
+  b.pass(milliseconds(20));
+  b.answer(b.last_batch(), static_cast<std::int16_t>(wire::ErrorCode::invalid_producer_epoch));
+  b.answer_fence(b.fences.at(0), Offset{5});
+  b.answer_look(b.looks.at(0), Offset{6}, {seen(id, id, 3, 4, 3), fence_at(id, 5)});
+  b.take("climate");
+  b.pass(milliseconds(20));
+  b.answer(b.last_batch(), 0, Offset{6});
+  log.push_back({1, std::nullopt});
+  log.push_back({1, fence_at(id, 5)});
+  log.push_back({2, seen(b.last_batch().batch.producer, id, 5, 5, 6)});
+  start = Offset{5};
+  acknowledged = 6;
+  b.fences.clear();
+  b.looks.clear();
+  hear_of_epoch();
+  EXPECT_TRUE(b.fences.empty() && b.gaps.empty());
 }
 
 TEST_F(LateCopy, ADeposedLeaderThatLacksTheBatchCausesNoFence) {

@@ -458,7 +458,8 @@ void find_nothing(Bench& b) {
     fences.push_back(fence_at(fence.id, 1));
   }
   b.tick();
-  b.answer_look(b.looks.back(), Offset{2}, fences, uplink::Expectation::found, Offset{0}, LeaderEpoch{2});
+  for (std::size_t at = b.looks.size() - 1; at < b.looks.size() && at < 10; ++at)  // The look may step back.
+    b.answer_look(auto(b.looks[at]), Offset{2}, fences, uplink::Expectation::found, Offset{0}, LeaderEpoch{2});
 }
 
 TEST(Rule9, ALogThatWentBackIsNamed) {
