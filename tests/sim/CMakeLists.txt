@@ -24,13 +24,15 @@ foreach(kind edge refill commands broker cluster transactions tiered groups rest
   set_tests_properties(sim.${kind} PROPERTIES LABELS sim TIMEOUT 1800)
   set_tests_properties(sim.${kind}.more sim.${kind}.twice PROPERTIES LABELS full TIMEOUT 3600)
 endforeach()
+# In this one, a gateway's session is cut until after the sites have begun to idle.
+add_test(NAME sim.edge.late_return COMMAND edgelog-sim edge --seed 710000007996)
 # In this one, a broker's restart is still due when the world decides that it stays dead.
 add_test(NAME sim.cluster.late_restart COMMAND edgelog-sim cluster --seed 730664468)
 # In this one, when built with clang, a paused leader wakes, commits expired batches and deletes them in one turn.
 add_test(NAME sim.tiered.woken_leader COMMAND edgelog-sim tiered --seed 102832622)
 # In this one, a broker's moved directory makes the epochs leap between two transactions, and nothing is lost.
 add_test(NAME sim.tiered.moved_directory COMMAND edgelog-sim tiered --seed 561280823)
-set_tests_properties(sim.cluster.late_restart sim.tiered.woken_leader sim.tiered.moved_directory
+set_tests_properties(sim.edge.late_return sim.cluster.late_restart sim.tiered.woken_leader sim.tiered.moved_directory
   PROPERTIES LABELS seeds TIMEOUT 3600)
 
 # The runner, with seeds that fail, crash or never end.

@@ -122,6 +122,7 @@ class World {
     every(plan_.gateway_cut, [this] {
       GatewayNode& gateway = any_gateway();
       const Duration wait = seconds(base_.random.between(0, base_.random.chance(1, 3) ? 200 : 20));
+      gateways_return_ = std::max(gateways_return_, base_.now + wait);
       if (base_.random.chance(2, 3)) return gateway.cut(wait);
       gateway.refuse_subscriptions(true);
       base_.after(wait, [&gateway] { gateway.refuse_subscriptions(false); });
@@ -295,7 +296,7 @@ class World {
     // minute (rule 8).
     if (plan_.gateway_clock.value() > 0)
       for (auto& agent : agents_) agent->cut_uplink(Duration{0});
-    pass(settling_time);
+    pass(std::max(settling_time, gateways_return_ - base_.now));  // A gateway that returns calls its sites.
     for (auto& agent : agents_) agent->cut_uplink(Duration{0});  // the pulse begins anew
     pass(seconds(20));
     std::vector<std::uint64_t> before;
@@ -335,6 +336,7 @@ class World {
   std::vector<std::unique_ptr<Site>> sites_;
   std::map<std::uint32_t, std::size_t> owner_;
   std::string hidden_;
+  Instant gateways_return_{};  // from the cuts and refusals of the phase with faults
   bool healed_ = false;
 };
 
