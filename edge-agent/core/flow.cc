@@ -250,10 +250,7 @@ void acknowledge_prefix(State& state, Instant now, Stream& stream, std::uint64_t
   }
   if (count == 0) return;
   put_stream(state, stream);  // no hurry: what a crash forgets is sent again, and the log knows it
-  if (!lane.batches.empty()) {
-    lane.batches.front().refusals = 0;
-    lane.batches.front().refused_since = never;
-  }
+  if (!lane.batches.empty()) lane.batches.front().refusals = 0;
 }
 
 void succeeded(State& state, Moment moment, Stream& stream, std::uint64_t number, Batch& batch,
@@ -270,6 +267,8 @@ void succeeded(State& state, Moment moment, Stream& stream, std::uint64_t number
   stream.known = true;
   stream.fruitless = 0;
   stream.refused_with = 0;
+  // Rule 6: no error has lasted while the log takes batches.
+  for (std::size_t i = 0; i < in_flight(stream); ++i) stream.lanes.front().batches[i].refused_since = never;
   batch.offset = answer.offset;
   batch.leader_epoch = answer.leader_epoch;
   const std::uint64_t before = stream.window.begin();

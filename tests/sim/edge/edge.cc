@@ -297,7 +297,7 @@ class World {
     if (plan_.gateway_clock.value() > 0)
       for (auto& agent : agents_) agent->cut_uplink(Duration{0});
     pass(std::max(settling_time, gateways_return_ - base_.now));  // A gateway that returns calls its sites.
-    for (auto& agent : agents_) agent->cut_uplink(Duration{0});  // the pulse begins anew
+    for (auto& agent : agents_) agent->cut_uplink(Duration{0});   // the pulse begins anew
     pass(seconds(20));
     std::vector<std::uint64_t> before;
     for (auto& agent : agents_) before.push_back(agent->messages());

@@ -24,6 +24,30 @@ TEST(Rule9, AfterTheCheckUnderANewLeaderTheBatchIsSentAgainAtOnce) {
   EXPECT_TRUE(b.core->all_acknowledged());
 }
 
+TEST(Rule6, AnErrorHasNotLastedIfAnEarlierBatchSucceedsMeanwhile) {  // seed 710000008255
+  constexpr std::int16_t denied = 29;
+  Bench b;
+  b.open();
+  b.connect();
+  b.take("climate");
+  b.answer(b.batches.at(0), 0, Offset{0});
+  for (int i = 0; i < 3; ++i) {
+    b.take("climate");
+    b.pass(milliseconds(20));
+  }
+  ASSERT_EQ(b.batches.size(), 4U);
+  const auto refuse_last_and_wait = [&b, last = b.batches[3]] {
+    b.answer(last, denied);
+    b.pass(seconds(11));
+  };
+  refuse_last_and_wait();
+  b.answer(b.batches[1], 0, Offset{1});
+  refuse_last_and_wait();
+  EXPECT_TRUE(b.fences.empty());
+  refuse_last_and_wait();
+  EXPECT_EQ(b.fences.size(), 1U);
+}
+
 // An image goes on with an id that another life had fenced. The log went back to before that fence; where the image's
 // last acknowledged batch is, all is as it was.
 TEST(Rule9, UnderAnotherEpochWhatAnEarlierOpeningTookIsLookedForFirst) {  // seed 307253
