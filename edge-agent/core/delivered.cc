@@ -139,13 +139,19 @@ bool covers_the_loss(const StreamRow& row, const uplink::LookAnswer& answer) {
 }
 
 bool finds_all_above(const StreamRow& row, const uplink::LookAnswer& answer, Offset offset) {
-  return std::ranges::all_of(row.delivered, [&](const DeliveredSpan& span) {
-    if (span.offset <= offset || span.offset < answer.log_start) return true;
-    EventIndex next = span.first;
-    for (const auto& [first, last] : read_of(span, answer))
+  // Retention may have taken the beginning of the oldest span that is left.
+  bool is_at_start = answer.log_start > Offset{0} && answer.from <= answer.log_start;
+  for (const DeliveredSpan& span : row.delivered) {
+    if (span.offset < answer.log_start) continue;
+    const bool may_be_cut = std::exchange(is_at_start, false);
+    if (span.offset <= offset) continue;
+    const std::vector<IndexRange> seen = read_of(span, answer);
+    EventIndex next = may_be_cut && !seen.empty() ? seen.front().first : span.first;
+    for (const auto& [first, last] : seen)
       if (first <= next) next = std::max(next, last + 1);
-    return next > span.last;
-  });
+    if (next <= span.last) return false;
+  }
+  return true;
 }
 
 std::optional<CutSpan> cut_span(const StreamRow& row, const uplink::LookAnswer& answer) {

@@ -27,7 +27,7 @@ Offset look_back_from(const StreamRow& row, Offset limit);
 // beginning.
 bool covers_the_loss(const StreamRow& row, const uplink::LookAnswer& answer);
 
-// Whether the look has found every event of the spans above `offset`, except for spans that have expired.
+// Whether the look has found every event of the spans above `offset`, except for what retention has removed.
 bool finds_all_above(const StreamRow& row, const uplink::LookAnswer& answer, Offset offset);
 
 // The oldest span that is left, if the look lacks its beginning. take_lost() blames retention for that, which is right

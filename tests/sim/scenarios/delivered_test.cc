@@ -148,6 +148,20 @@ TEST(Delivered, WhatRetentionTookIsNoLoss) {
   EXPECT_EQ(gaps[0].count, 100);
 }
 
+TEST(Delivered, ACheckThatReachesTheLogsStartBlamesRetentionOnlyForTheBeginning) {  // seed 720000003908
+  const StreamRow row = row_after(1000);
+  uplink::LookAnswer look = log_with(1, 999);
+  look.from = Offset{0};
+  ASSERT_GT(row.delivered.front().last, EventIndex{1});
+  EXPECT_TRUE(finds_all_above(row, look, Offset{-1}));
+  look.log_start = Offset{0};
+  EXPECT_FALSE(finds_all_above(row, look, Offset{-1}));
+  look = log_with(1, 997);
+  look.from = Offset{0};
+  look.sightings.push_back(log_with(999, 999).sightings.at(0));
+  EXPECT_FALSE(finds_all_above(row, look, Offset{-1}));
+}
+
 TEST(Delivered, WithoutASurvivorTheFirstEventIsUnknown) {
   StreamRow row = row_after(10);
   const auto gaps = take_lost(row, log_with(6, 5));
