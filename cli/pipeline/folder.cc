@@ -14,6 +14,7 @@
 #include "common/text/strings.h"
 #include "ops/model/building.h"
 #include "streams/query/calendars.h"
+#include "streams/query/site_clocks.h"
 
 namespace edgelog::ops::applying {
 namespace {
@@ -117,7 +118,8 @@ Status read_select_facts(Folder& folder) {
   for (const auto& [name, query] : folder.jobs.queries) folder.selects.try_emplace(name);
   for (const std::string& line : text::split(printed, '\n'))
     if (const auto facts = json::Object::parse(line))
-      folder.selects[facts->text("query")] = {facts->is_true("uses_previous"), facts->text("refusal_if_new")};
+      folder.selects[facts->text("query")] = {facts->is_true("uses_previous"), facts->is_true("keeps_to_sites"),
+                                              facts->text("refusal_if_new")};
   return Ok{};
 }
 
@@ -174,17 +176,20 @@ bool Jobs::reads(const std::string& topic) const {
   return std::ranges::any_of(connectors, is_sink) || std::ranges::any_of(queries, is_reader);
 }
 
-// A query that reads another one's days takes their zone.
-Status Jobs::check_zone(const streams::Query& query, const std::set<std::string>& zones) const {
+// A query that reads another one's days takes their zone, if they have only one.
+Status check_zone(const Folder& folder, const streams::Query& query, const std::set<std::string>& zones) {
+  const auto follows_sites = [&](const streams::Query& each) {
+    return each.lacks_zone() && folder.selects.at(each.name).keeps_to_sites;
+  };
   const auto gives_days = [&](const auto& entry) {
     const streams::Query& writer = entry.second;
-    return query.has_days() && writer.has_days() && std::ranges::count(query.topics(), writer.to) > 0;
+    return query.has_days() && writer.has_days() && !follows_sites(writer) &&
+           std::ranges::contains(query.topics(), writer.to);
   };
-  if (!query.lacks_zone() || zones.size() < 2 || std::ranges::any_of(queries, gives_days)) return Ok{};
-  return wrong_folder(
-      fmt::format("{}: its {} need a time zone, and the sites have several ({}); add one, such as zone = \"{}\"",
-                  query.path, query.has_days() ? "windows (" + query.grid + ")" : "dates and times of day",
-                  fmt::join(zones, ", "), *zones.begin()));
+  if (!query.lacks_zone() || follows_sites(query) || zones.size() < 2 ||
+      std::ranges::any_of(folder.jobs.queries, gives_days))
+    return Ok{};
+  return wrong_folder(streams::lacks_common_zone(query, zones).what);
 }
 
 std::string text_of(const pipeline::ConnectorText& connector) {

@@ -40,13 +40,11 @@ struct Jobs {
   std::set<std::string> outputs() const;
   bool creates(const std::string& topic) const { return outputs().contains(topic); }
   bool reads(const std::string& topic) const;
-  // Fails if a worker would find no time zone for a new query's days. `zones` are those of the sites.
-  Status check_zone(const streams::Query& query, const std::set<std::string>& zones) const;
 };
 
 // What `edgelog-streams` has found in a query's SELECT.
 struct SelectFacts {
-  bool uses_previous = false;
+  bool uses_previous = false, keeps_to_sites = false;
   std::string refusal_if_new;  // Empty: a worker would start it.
 };
 
@@ -78,6 +76,8 @@ Status read_rules(const std::string& text, const std::string& path, Folder& fold
 
 // Its settings and its connection, as TOML.
 std::string text_of(const pipeline::ConnectorText& connector);
+// Fails if a worker would find no time zone for a new query of the folder. `zones` are those of the sites.
+Status check_zone(const Folder& folder, const streams::Query& query, const std::set<std::string>& zones);
 // Adds the time zone of a site with these labels, if it has one.
 void add_zone(const fleet::Labels& labels, std::set<std::string>& zones);
 

@@ -54,9 +54,8 @@ bool precedes_look(const DeliveredSpan& span, const uplink::LookAnswer& answer) 
   return span.offset <= answer.from && answer.from > answer.log_start;
 }
 
-// The parts of a span that stand in the log, ascending.
-std::vector<IndexRange> sighted_of(const DeliveredSpan& span, const uplink::LookAnswer& answer) {
-  if (span.offset >= answer.log_start && precedes_look(span, answer)) return {{span.first, span.last}};
+// The parts of a span that the look has read, ascending.
+std::vector<IndexRange> read_of(const DeliveredSpan& span, const uplink::LookAnswer& answer) {
   std::vector<IndexRange> seen;
   for (const uplink::Sighting& s : answer.sightings) {
     const bool ours = span.origin == no_producer || s.origin == span.origin;
@@ -65,6 +64,12 @@ std::vector<IndexRange> sighted_of(const DeliveredSpan& span, const uplink::Look
   }
   std::ranges::sort(seen);
   return seen;
+}
+
+// The parts of a span that stand in the log, ascending.
+std::vector<IndexRange> sighted_of(const DeliveredSpan& span, const uplink::LookAnswer& answer) {
+  if (span.offset >= answer.log_start && precedes_look(span, answer)) return {{span.first, span.last}};
+  return read_of(span, answer);
 }
 
 struct CheckedSpans {
@@ -110,7 +115,7 @@ Offset offset_of_found(const uplink::LookAnswer& answer, ProducerId origin, Even
   const bool is_overtaking = std::ranges::any_of(answer.sightings, [&](const uplink::Sighting& s) {
     return !s.is_fence && s.last < index && s.offset > holder->offset;
   });
-  return is_overtaking ? answer.to + -1 : answer.to;
+  return answer.to + (is_overtaking ? -2 : -1);
 }
 
 Offset look_back_from(const StreamRow& row, Offset limit) {
@@ -131,6 +136,22 @@ bool covers_the_loss(const StreamRow& row, const uplink::LookAnswer& answer) {
   // A copy that was on its way may land at its old offset, whatever the log has lost before it.
   if (answer.found_epoch > row.intact_epoch) return false;
   return first != answer.sightings.end() && !first->is_fence && std::ranges::any_of(row.delivered, ends_there);
+}
+
+bool finds_all_above(const StreamRow& row, const uplink::LookAnswer& answer, Offset offset) {
+  // Retention may have taken the beginning of the oldest span that is left.
+  bool is_at_start = answer.log_start > Offset{0} && answer.from <= answer.log_start;
+  for (const DeliveredSpan& span : row.delivered) {
+    if (span.offset < answer.log_start) continue;
+    const bool may_be_cut = std::exchange(is_at_start, false);
+    if (span.offset <= offset) continue;
+    const std::vector<IndexRange> seen = read_of(span, answer);
+    EventIndex next = may_be_cut && !seen.empty() ? seen.front().first : span.first;
+    for (const auto& [first, last] : seen)
+      if (first <= next) next = std::max(next, last + 1);
+    if (next <= span.last) return false;
+  }
+  return true;
 }
 
 std::optional<CutSpan> cut_span(const StreamRow& row, const uplink::LookAnswer& answer) {

@@ -4,7 +4,7 @@
 
 #include "common/text/event_columns.h"
 #include "common/text/history.h"
-#include "common/text/relayed.h"
+#include "common/text/results.h"
 #include "erase/log/finder.h"
 #include "ops/adapters/terminal.h"
 #include "ops/model/format.h"
@@ -39,19 +39,21 @@ Status hide_void_results(Cluster& cluster, const std::string& topic, const Erase
   return Ok{};
 }
 
+std::optional<text::WindowResult<std::string_view>> result_in(const EventView& record) {
+  return text::read_result(record.value(), [&](const char* name) { return record.header(name); });
+}
+
 // The same for the records that replace each other (docs/internals/formats.md, "Queries"). Empty for any other.
 std::string identity_of_result(const EventView& record) {
-  const std::string_view relay = record.header("edgelog.relay"), task = record.header("edgelog.query");
-  const std::string_view value = record.value();
-  std::string_view window = relay.substr(0, relay.find(',', relay.find(',') + 1));
-  if (relay.empty() && !task.empty() && value.starts_with(R"({"window_start_ms":)"))
-    window = value.substr(0, value.find_first_of(",}"));
-  return window.empty() ? "" : fmt::format("{} {} {} {}", record.partition.value(), task, window, record.key());
+  const auto result = result_in(record);
+  if (!result) return "";
+  return fmt::format("{} {} {} {} {}", record.partition.value(), record.header(text::query_header), result->query,
+                     result->window_ms, record.key());
 }
 
 bool is_first_row(const EventView& record) {
-  const auto relayed = text::read_relay_header(record.header(text::relay_header));
-  return relayed ? relayed->row == 0 : text::number_in<std::uint32_t>(record.header("edgelog.row")) == 0;
+  const auto result = result_in(record);
+  return result && result->row == 0;
 }
 
 text::EventTimes times_of_record(const EventView& record) {
@@ -137,9 +139,9 @@ class DerivedResults {
 Status hide_replaced_results(Cluster& cluster, const std::string& topic, const std::vector<std::int64_t>& since) {
   std::map<std::string, std::int64_t> void_until;  // by identity
   TRY(visit_whole_topic(cluster, topic, [&](const EventView& record) {
-    if (record.header("edgelog.again").empty()) return;
+    if (record.header(text::again_header).empty()) return;
     const auto partition = static_cast<std::size_t>(record.partition.value());
-    if (record.value().ends_with(R"(,"retracted":true})"))
+    if (text::is_retraction(record.value()))
       void_until[identity_of_result(record)] = record.offset + 1;
     else if (partition < since.size() && record.offset >= since[partition] && is_first_row(record))
       void_until[identity_of_result(record)] = record.offset;

@@ -13,6 +13,7 @@
 #include "streams/kafka/edits.h"
 #include "streams/kafka/group_checkpoints.h"
 #include "streams/kafka/retention.h"
+#include "streams/query/grid.h"
 #include "streams/query/reach.h"
 
 namespace edgelog::streams {
@@ -58,6 +59,7 @@ class Resumption {
     note_beginnings(stored);
     if (has_replaced_topic_) keep_earlier_results(outbox);
     TRY(marks.resume(stored, checkpoints_, select_.uses_previous(), outbox, stop));
+    if (query_.sites) open_windows_of_new_zones();
     if (query_.windows && !select_.uses_previous()) TRY(rewind_changed_windows());
     TRY(edits_.follow_predecessor(checkpoints_, first_));
     if (looks_back(query_)) TRY(rewind_for_margins());
@@ -74,10 +76,7 @@ class Resumption {
     auto places = TAKE(reader_.partitions(query_.to));
     if (select_.uses_previous()) TRY(check_result_topic());
     if (select_.uses_previous() && task_.partition) {
-      if (std::ssize(places) < task_.topic_partitions)
-        return Error{Code::invalid,
-                     fmt::format("topic {} has {} partitions; previous() with split = true needs {}, like the input",
-                                 query_.to, places.size(), task_.topic_partitions)};
+      TRY(check_results_align(query_, std::ssize(places), task_.topic_partitions));
       places = {{query_.to, *task_.partition}};
     }
     auto scan = TAKE(Scan::since(reader_, places, no_time));
@@ -103,9 +102,7 @@ class Resumption {
     if (!select_.uses_previous() || undone_.hides(reader_, record)) return Ok{};
     // Records without the header are accepted: that is how an operator corrects a total.
     if (writer.empty() || writer == task_.name()) return select_.previous().remember(result);
-    return Error{Code::invalid, fmt::format("{}: to: topic {} has results of {}; a query with previous() needs a topic "
-                                            "of its own, and a new one when `split` changes",
-                                            query_.path, query_.to, writer)};
+    return shares_topic_of_previous(query_, writer);
   }
 
   // Results without offsets mean that the offsets have expired.
@@ -215,6 +212,16 @@ class Resumption {
     checkpoint.open = checkpoint.newest = next;
     checkpoint.first = oldest_result_;
     return Ok{};
+  }
+
+  // Each window that begins after the last closed one is open, although a further zone's may begin before `open`.
+  void open_windows_of_new_zones() {
+    for (Checkpoint& checkpoint : checkpoints_) {
+      if (checkpoint.open == no_time || checkpoint.grid == query_.grid) continue;
+      const Windows before = windows_of_grid(checkpoint.grid);
+      if (!before || parts_of_grid(checkpoint.grid).lengths != parts_of_grid(query_.grid).lengths) continue;
+      checkpoint.open = query_.windows.first_from(std::max(before.pane_of(checkpoint.open - 1) + 1, checkpoint.frozen));
+    }
   }
 
   // With longer windows than before, the oldest open one starts before the rows that `from` restores.

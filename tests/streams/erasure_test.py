@@ -188,18 +188,13 @@ class Erasures(live.TestCase):
         self.erase(topic='gone')
         self.assertEqual(self.shown('gone'), [])
 
-    def test_an_erasure_reprices_no_result(self):
-        found, wanted = self.start_bills()
-        self.erase()
-        self.assertEqual(found.sums(), wanted | {('Alder', DAYS[0]): 10})
-
     def test_an_undone_import_reprices_no_result_and_leaves_no_copies(self):
         self.stage.query('doors', 'SELECT key, 1 AS n FROM t', 'from.t = {}')
         found, wanted = self.start_bills()
         file = self.folder / 'old.json'
         file.write_text(''.join(json.dumps({'time': at, 'device': 'old', 'card': 5}) + '\n' for at in DAYS))
         words = 'import', file, '--site', 'ams', '--topic', 't', '--yes'
-        self.edgelog(*words)
+        self.assertRegex(self.edgelog(*words).stderr, r'edgelog recompute bills --from \S+ --table TABLE=ams')
         eventually(found.sums, wanted | {('Cedar', at): 10 for at in DAYS})
         eventually(lambda: len(self.shown('doors')), 7)
         self.edgelog(*words, '--undo')

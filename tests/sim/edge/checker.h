@@ -99,16 +99,7 @@ class Checker {
     int opening = 0;  // of its agent's log
     WallMillis timestamp{-1};
     bool has_left = false;  // its agent's log
-  };
-  // A batch or fence at its place.
-  struct Standing {
-    std::string topic;
-    std::int32_t partition = 0;
-    Offset offset;
-    ProducerId producer{no_producer};
-    ProducerEpoch epoch;
-    Sequence first;
-    auto operator<=>(const Standing&) const = default;
+    EventKey key = {};
   };
   struct Stood {  // a record of a sensor, in the log
     Offset offset;
@@ -137,7 +128,6 @@ class Checker {
   bool is_named(const agent::Gap& gap, const Fact& fact);
   bool in_current(const EventKey& key) const;
   // excuses.cc
-  bool hidden_from_image(const Copy& copy) const;
   void note_doubts(Event& event, const Record& record, Copy& copy) const;
   static bool shows(const uplink::LookAnswer& look, const uplink::Sighting& sighting, const Copy& copy);
   void note_shown(int agent, const uplink::LookAnswer& look);
@@ -169,6 +159,9 @@ class Checker {
   std::set<std::uint64_t> redelivered_, lost_at_site_;
   std::map<std::pair<int, std::int64_t>, std::vector<std::pair<std::int64_t, std::int64_t>>> device_lost_;
   std::map<EventKey, Event> events_;
+  // Into `events_`, since going through all of them would take most of a seed's time.
+  std::map<std::pair<std::string, std::int32_t>, std::map<Offset, Event*>> retained_;  // by topic and partition
+  std::map<EventKey, Event*> ever_lost_, ever_shown_;
   std::map<std::tuple<std::string, std::int32_t, int>, std::vector<Stood>> stood_;  // by topic, partition, device
   std::map<std::pair<ProducerId, std::int64_t>, EventKey> numbering_;
   std::map<std::tuple<ProducerId, std::int64_t, std::int64_t, int>, std::uint32_t> bytes_;
@@ -188,10 +181,6 @@ class Checker {
   std::map<std::pair<int, std::string>, WallMillis> newest_;             // timestamp, by branch and topic
   std::map<std::pair<std::string, std::int32_t>, Instant> put_back_at_;  // the last time
   std::map<std::pair<std::string, std::int32_t>, LeaderEpoch> epoch_before_restore_;
-  std::set<Standing> stands_;                                   // in the log
-  std::map<Standing, std::set<Instant>> lost_;                  // by a log that went back, when
-  std::map<Standing, std::set<Instant>> again_;                 // of these: it stands at its very place again
-  std::set<Standing> known_to_images_;                          // as acknowledged last, by an image that was put back
   std::set<std::uint64_t> dropped_;                             // messages that a full stream dropped by name
   std::map<int, Full> full_;                                    // by agent
   std::map<int, Told> told_;                                    // by agent
