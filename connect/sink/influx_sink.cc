@@ -63,13 +63,15 @@ std::optional<WindowResult> InfluxSink::stale_point_of(const Record& record) con
 
 // A statement that fails gets the status 200 too.
 Status InfluxSink::delete_point(const Record& record, const WindowResult& result) {
-  const LineEvent point{reader_.place(record.place).topic, 0, result.row, result.window_ms, record.key.value_or(""), "", result.query};
+  const LineEvent point{reader_.place(record.place).topic, 0,  result.row,  result.window_ms,
+                        record.key.value_or(""),           "", result.query};
   const Webhook::Reply reply = queries_.post(delete_point_query(point), {});
   if (reply.status == 0) return Error{Code::io, reply.reason};
   if (reply.status == 200 && !reply.body.contains(R"("error":)")) return Ok{};
-  return Error{Code::io, fmt::format("a result was corrected to NULL, but DELETE of its old point failed with {} {}; let "
-                                     "this login delete, or send the topic to a table",
-                                     reply.status, complaint_in(reply))};
+  return Error{Code::io,
+               fmt::format("a result was corrected to NULL, but DELETE of its old point failed with {} {}; let "
+                           "this login delete, or send the topic to a table",
+                           reply.status, complaint_in(reply))};
 }
 
 Status InfluxSink::write_in_order(const std::atomic<bool>& stop) {

@@ -202,8 +202,8 @@ std::string delete_point_query(const LineEvent& result) {
   std::string_view device = result.key;
   const std::string_view site = take_site(device);
   const std::string statement = fmt::format(
-      R"(DELETE FROM "{}" WHERE "edgelog_query" = '{}' AND "site" = '{}' AND "device" = '{}' AND time = {})", result.topic,
-      quoted(result.query), quoted(site), quoted(device), nanoseconds_of(result));
+      R"(DELETE FROM "{}" WHERE "edgelog_query" = '{}' AND "site" = '{}' AND "device" = '{}' AND time = {})",
+      result.topic, quoted(result.query), quoted(site), quoted(device), nanoseconds_of(result));
   return "q=" + text::percent_encoded(statement, [](auto) { return false; });
 }
 
