@@ -8,6 +8,7 @@ from collections import defaultdict
 from collections.abc import Callable
 from dataclasses import dataclass, field, replace
 from datetime import datetime, timedelta
+from itertools import product
 from zoneinfo import ZoneInfo
 
 ZONES = {'ams': ZoneInfo('Europe/Amsterdam'), 'nyc': ZoneInfo('America/New_York')}
@@ -43,7 +44,10 @@ class Erasure:
     to_ms: int = FOREVER
 
     def names(self, event):
-        if event.topic not in self.topics or not self.from_ms <= event.time_ms < self.to_ms:
+        return self.has_value(event) and self.from_ms <= event.time_ms < self.to_ms
+
+    def has_value(self, event):
+        if event.topic not in self.topics:
             return False
         if self.field in ('site', 'key'):
             return any(is_within(event.key, value) for value in self.values)
@@ -116,6 +120,7 @@ class Query:
     window: Callable
     group: Callable  # (event, tenants) gives a result's key and its other texts, or None if the event does not count
     total: Callable  # (event, prices, folder) gives what the event adds to the result's column `total`
+    shows: tuple = ('site', 'key')  # the events' fields that a result carries
 
 
 def cost(event, prices, _folder):
@@ -135,11 +140,11 @@ def holder(event, _tenants):
 
 
 QUERIES = {
-    'bills': Query('energy', two_seconds, lambda e, tenants: (tenants[e.key], '') if e.key in tenants else None, cost),
+    'bills': Query('energy', two_seconds, lambda e, tenants: (tenants[e.key], '') if e.key in tenants else None, cost, ()),
     'daily': Query('energy', amsterdam_day, lambda e, tenants: (e.key, tenants.get(e.key, 'nobody')), cost_with_fee),
     'monthly': Query('energy', amsterdam_month, lambda e, _: (e.key, ''), used),  # The product adds up `daily` instead.
     'local': Query('energy', day_of_site, lambda e, _: (e.key, ''), used),
-    'visits': Query('doors', amsterdam_day, holder, lambda *_: 1),
+    'visits': Query('doors', amsterdam_day, holder, lambda *_: 1, ('site', 'key', 'person')),
 }
 
 
@@ -169,7 +174,7 @@ class Model:
     prices: Table  # by site
     events: list = field(default_factory=list)  # those that still count
     letters: list = field(default_factory=list)  # events that a mapping has refused; they count once they are replayed
-    erasures: list = field(default_factory=list)  # each with the time of its request
+    erasures: list = field(default_factory=list)  # each with the time of its request, and the events that it has left
     alarms: set = field(default_factory=set)  # the doors that a live event has opened without a badge
     retention_days: int = 7
 
@@ -191,11 +196,11 @@ class Model:
         """It takes what has arrived so far. A later event is stored as usual, whatever its time."""
         self.events = [event for event in self.events if not erasure.names(event)]
         self.letters = [event for event in self.letters if not erasure.names(event)]
-        self.erasures.append((erasure, now_ms))
+        self.erasures.append((erasure, now_ms, {event.n for event in self.events}))
 
     def is_erased_history(self, event):
         """No import may bring such an event."""
-        return any(erasure.names(event) and event.time_ms <= made_ms for erasure, made_ms in self.erasures)
+        return any(erasure.names(event) and event.time_ms <= made_ms for erasure, made_ms, _ in self.erasures)
 
     def replay(self):
         self.events += [replace(event, source='replay') for event in self.letters]
@@ -218,6 +223,18 @@ class Model:
         if topic in QUERIES:
             return self.results(QUERIES[topic], now_ms)
         return [(e.key, e.time_ms, e.n, e.fields.get('used')) for e in self.events if e.topic == topic]
+
+    def unsure_results(self, topic):
+        """The key and start of each result that a reader may lack: a later event has the erased value, and falls into a window
+        that the erasure has reached after its end."""
+        query, unsure = QUERIES.get(topic), set()
+        for (erasure, made_ms, left), event in product(self.erasures if query else (), self.events):
+            is_later = event.topic == query.topic and event.n not in left and erasure.has_value(event)
+            windows = query.window(event), amsterdam_day(event)  # The product makes months of days.
+            is_reached = any(erasure.from_ms < end <= made_ms and start < erasure.to_ms for start, end in windows)
+            if is_later and is_reached and erasure.field in query.shows:
+                unsure.add((event.key, windows[0][0]))
+        return unsure
 
     def results(self, query, now_ms):
         """A window that has ended has results. It uses the lookup tables as they were at its end."""

@@ -63,6 +63,15 @@ def test_an_erased_card_leaves_the_dead_letters_of_its_topic_and_no_import_bring
     assert not model.is_erased_history(Event(4, 'doors', 'ams/front', 11, {'card': 4711}))
 
 
+def test_only_a_later_event_in_an_erased_window_of_the_past_makes_a_result_unsure():
+    model, day_ms = first_model(), at('2026-03-02T00:00+01:00')
+    model.erase(Erasure(('energy',), 'key', ('ams/flat-2',), from_ms=day_ms), day_ms + 30 * HOUR_MS)
+    hours = {'ams/flat-2': (-1, 1, 25), 'ams/flat-20': (1,)}
+    model.events += [reading(key, day_ms + hour * HOUR_MS) for key in hours for hour in hours[key]]
+    assert model.unsure_results('daily') == {('ams/flat-2', day_ms)}
+    assert model.unsure_results('bills') == model.unsure_results('energy') == set()
+
+
 def test_a_row_that_counts_twice_is_a_difference():
     assert not difference([1, 2], [2, 1])
     assert difference([1, 1], [1, 2]) == 'lacks 1: [2]; has too many 1: [1]'

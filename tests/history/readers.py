@@ -8,6 +8,7 @@ from collections import Counter
 from collections.abc import Callable
 from dataclasses import dataclass
 from datetime import UTC, datetime
+from functools import partial
 
 from tests.history.folder import ALARM
 from tests.history.model import QUERIES, ZONES, ms
@@ -152,6 +153,12 @@ def running_jobs(world):
     return {f'{kind} {job["name"]}' for kind, job in queries + sinks if job['state'] == 'running'}
 
 
+def difference_in_reader(world, reader, topic):
+    found, expected = reader.read(world, topic), world.model.rows(topic, now_ms())
+    unsure = world.model.unsure_results(topic)
+    return difference(*([row for row in rows if row[:2] not in unsure] for rows in (found, expected)))
+
+
 def comparisons(world):
     """Yields each promise that can be kept with the programs that run, and a function that says how it is broken."""
     model, down = world.model, world.down
@@ -163,10 +170,7 @@ def comparisons(world):
         for topic in each.topics:
             if each.needs & down or (topic in QUERIES and ('streams' in down or topic not in model.folder.queries)):
                 continue
-            yield (
-                f'{topic} is right in {each.name}',
-                lambda each=each, topic=topic: difference(each.read(world, topic), model.rows(topic, now_ms())),
-            )
+            yield f'{topic} is right in {each.name}', partial(difference_in_reader, world, each, topic)
 
 
 def attempt(compare):

@@ -46,7 +46,7 @@ def backdate(world, table, key, period, kill=None):
         words = *recompute_words(world, topic, *period), '--table', f'{table}={key}'
         preview, count = world.edgelog(*words, '--dry-run'), len({row[:2] for row in rows})
         announced = re.search(r'would change (\d+) results?, add (\d+) and retract (\d+)', preview.text)
-        is_exact = sum(map(int, announced.groups() if announced else ())) == count
+        is_exact = abs(sum(map(int, announced.groups() if announced else ())) - count) <= len(after.unsure_results(topic))
         expect(is_exact, "a recomputation's preview counts its results", f'not {count}:\n{preview.text}')
         interrupt(world, words, kill if rows else None, topic)
         world.performs(*words, '--yes')
