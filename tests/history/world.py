@@ -18,6 +18,7 @@ import mosquitto
 from confluent_kafka import Consumer, TopicPartition
 from procs import Process, dies_with, find_mosquitto, get, port_answers, write_text
 
+from tests.compat import kafka
 from tests.connect.databases import Postgres
 from tests.history import folder
 from tests.history.model import QUERIES, SHORT_MS, ZONES, Event
@@ -105,6 +106,9 @@ class World(Installation):
         if log == 'cloud-broker':  # where `edgelog restore` expects it
             command = self.log.process.command
             command[command.index('--data') + 1] = str(self.root / 'var/lib/edgelog-broker')
+        else:  # By default it looks for expired events every five minutes.
+            soon = {'log.retention.check.interval.ms': 2000, 'log.initial.task.delay.ms': 2000}
+            self.log.server = kafka.ApacheKafka(self.port, str(self.log.data), **self.log.settings(**soon))
         self.environment |= {'TZ': 'Asia/Tokyo'}  # the zone of no site
         self.ports = {name: harness.free_port() for name in (*SERVICES, 'console', 'catalog', 'mqtt')}
         self.programs, self.sites, self.down, self.expired = {}, {}, set(), set()
