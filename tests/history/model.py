@@ -226,12 +226,12 @@ class Model:
 
     def unsure_results(self, topic):
         """The key and start of each result that a reader may lack: a later event has the erased value, and falls into a window
-        that the erasure has reached after its end."""
+        that had ended, and that lies within the erased period."""
         query, unsure = QUERIES.get(topic), set()
         for (erasure, made_ms, left), event in product(self.erasures if query else (), self.events):
             is_later = event.topic == query.topic and event.n not in left and erasure.has_value(event)
             windows = query.window(event), amsterdam_day(event)  # The product makes months of days.
-            is_reached = any(erasure.from_ms < end <= made_ms and start < erasure.to_ms for start, end in windows)
+            is_reached = any(erasure.from_ms <= start and end <= min(made_ms, erasure.to_ms) for start, end in windows)
             if is_later and is_reached and erasure.field in query.shows:
                 unsure.add((event.key, windows[0][0]))
         return unsure
