@@ -27,6 +27,7 @@ public class ReadEvents {
     }
   }
 
+  // Not for edgelog.origin, which is not text.
   static String header(ConsumerRecord<?, ?> record, String name) {
     var header = record.headers().lastHeader(name);
     return header == null ? "" : new String(header.value(), StandardCharsets.UTF_8);

@@ -43,29 +43,32 @@ void add_offer_rights(UserChange& change) {
   }
 }
 
-std::map<std::string, UserChange> missing_offer_rights(const std::map<std::string, User>& users) {
-  std::map<std::string, UserChange> changes;
+Result<std::vector<std::string>> give_offer_rights(Cluster& cluster, const std::map<std::string, User>& users) {
+  std::vector<std::string> changed;
   for (const auto& [name, user] : users) {
     UserChange change{.before = user};
     add_offer_rights(change);
     change.removed.clear();  // A Deny on another user may be the operator's.
-    if (!change.added.empty()) changes[name] = std::move(change);
+    if (change.added.empty()) continue;
+    TRY(change_user(cluster, name, change));
+    changed.push_back(name);
   }
-  return changes;
+  return changed;
 }
 
 }  // namespace
 
-Result<std::map<std::string, UserChange>> protect_offers(Cluster& cluster, const std::string& name,
-                                                         const Rights& wanted, UserChange& change) {
+// A Deny for the user `*` would also stop the lakes.
+Result<std::vector<std::string>> protect_offers(Cluster& cluster, const std::string& name, const Rights& wanted,
+                                                UserChange& change) {
   const auto is_our_broker = brokers_protect_trail(cluster);
-  if (is_our_broker && *is_our_broker) return std::map<std::string, UserChange>();
+  if (name == "*" || (is_our_broker && *is_our_broker)) return std::vector<std::string>();
   auto others = TAKE(read_users(cluster));
   others.erase(name);
-  others.erase("*");  // A Deny for everybody would also stop the lakes.
+  others.erase("*");
   const auto is_lake = [](const auto& user) { return announces_lake(user.second.rights); };
   if (announces_lake(wanted) || std::ranges::any_of(others, is_lake)) add_offer_rights(change);
-  return announces_lake(wanted) ? missing_offer_rights(others) : std::map<std::string, UserChange>();
+  return announces_lake(wanted) ? give_offer_rights(cluster, others) : std::vector<std::string>();
 }
 
 }  // namespace edgelog::ops::cli

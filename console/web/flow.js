@@ -1,5 +1,4 @@
 // The flow: sites, topics, queries, services, connectors and the lake, with what has a fault and what may be stale.
-import { withCode } from './faults.js';
 import { layOut } from './flow_layout.js';
 import { isDown, none } from './sources.js';
 import { commands, count, duration, field, h, label, link, links, plural, rate, status, word } from './ui.js';
@@ -98,7 +97,7 @@ function problem(part, flow) {
     'li',
     { 'data-key': part.id },
     status(part.state === 'fault' ? 'critical' : 'warning', linkTo(part, capitalised(titleOf(part)))),
-    h('span', {}, withCode(part.reason)),
+    h('span', {}, part.reason),
     stale.length > 0 && h('span', { class: 'muted' }, `May be stale: ${firstOf(stale)}`),
   );
 }

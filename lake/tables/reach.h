@@ -4,7 +4,7 @@
 #include <map>
 #include <optional>
 
-#include "erase/match/eraser.h"
+#include "lake/rows/eraser.h"
 
 namespace edgelog::lake {
 

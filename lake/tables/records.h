@@ -5,7 +5,7 @@
 #include <vector>
 
 #include "common/bucket/bucket.h"
-#include "erase/request/request.h"
+#include "lake/requests/request.h"
 
 namespace edgelog::lake {
 

@@ -6,8 +6,7 @@
 #include <set>
 #include <string>
 
-#include "common/rdkafka/follower.h"
-#include "streams/kafka/assignment.h"
+#include "streams/kafka/side_topic.h"
 #include "streams/query/copy_marks.h"
 
 namespace edgelog::streams {
@@ -25,7 +24,7 @@ class FirstCopies {
   Result<bool> has_run() const;
 
   const Assignment& task_;
-  rdkafka::Follower mark_topic_;
+  SideTopic mark_topic_;
   CopyMarks marks_;
   std::unique_ptr<KafkaReader> reader_;  // opened on first use
 };

@@ -127,8 +127,7 @@ Status PastChanges::take_entry(Engine& engine, UndoneList::Change& change) {
 }
 
 Result<bool> PastChanges::take_entries(Engine& engine) {
-  // A list that was restored or copied has other offsets.
-  if (list_.take_replaced() || list_.position() < taken_) taken_ = obeyed_ = 0;
+  if (list_.position() < taken_) taken_ = obeyed_ = 0;  // The list was restored or copied, and has other offsets now.
   for (UndoneList::Change& change : list_.take_changes()) {
     if (change.entry < taken_) continue;
     TRY(take_entry(engine, change));

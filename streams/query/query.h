@@ -2,7 +2,6 @@
 // A query as its file describes it. docs/reference/query-file.md explains the keys.
 #include <cstddef>
 #include <map>
-#include <memory>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -88,8 +87,6 @@ struct TableSpec {
   std::string place;              // "FILE:LINE: tables.NAME"
 };
 
-class SiteClocks;
-
 struct Query {
   std::string name, path;
   std::string text;  // the whole file, normalised: tells whether it has changed
@@ -103,8 +100,7 @@ struct Query {
   Length size, every;
   Windows windows;
   std::optional<Zone> zone;
-  std::string zone_name;              // with `sites`, there may be several, with commas
-  std::shared_ptr<SiteClocks> sites;  // null unless each site has its own zone
+  std::string zone_name;
   // Where the windows begin and end, such as "1d in Europe/Amsterdam". It is stored, and equal for equal windows.
   std::string grid = "none";
   SessionSpec session;
@@ -135,12 +131,7 @@ struct Query {
   bool lacks_zone() const { return !zone && (has_days() || reads_local_time); }
   // Gives it the zone that it lacks. Windows shorter than a day stay as they are. False if the zone is unknown.
   bool set_zone(const std::string& known_name);
-  // The same for a zone of the sites. UTC, or an empty name, leaves the query as it is.
-  Status take_zone(const std::string& site_zone);
-  bool has_several_zones() const;
-  // Those of the zone whose sites are being computed.
-  const Windows& local_windows() const;
-  // The zone of its SELECT, or no_zone if that needs none. With `sites`, see zone_of_each_site.
+  // The zone of its SELECT, or no_zone if that needs none.
   std::string clock_zone() const;
   std::vector<std::string> topics() const;  // of the sources, each once
   // How much of one set of rows stays in memory; the rest goes to scratch files.
