@@ -6,6 +6,7 @@ add_custom_target(test_helpers)  # what Python tests start or preload besides th
 add_custom_target(simulators)
 add_custom_target(fuzzers)
 add_custom_target(benchmarks)
+add_custom_target(slow_tests)  # what ./run check runs besides `all`
 add_custom_target(decoders)  # tests of what reads data from outside: the ones that ./run test also runs sanitized
 
 # edgelog_library(common/base [HOT] DEPENDS ...): one static library of a folder's own .cc files, named after

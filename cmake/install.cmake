@@ -10,7 +10,7 @@ install(DIRECTORY docs DESTINATION share/doc/edgelog)
 # The manual links to the changelog, and to the exact rules beside the code.
 file(GLOB pages RELATIVE ${PROJECT_SOURCE_DIR} *.md)
 file(GLOB_RECURSE rules RELATIVE ${PROJECT_SOURCE_DIR} cli/*.md cloud-broker/*.md connect/*.md console/*.md deploy/*.md
-  edge-agent/*.md enrol/*.md examples/*.md lake/*.md streams/*.md watch/*.md)
+  edge-agent/*.md enrol/*.md erase/*.md examples/*.md lake/*.md streams/*.md watch/*.md)
 foreach(page ${pages} ${rules})
   cmake_path(GET page PARENT_PATH folder)
   install(FILES ${page} DESTINATION share/doc/edgelog/${folder} OPTIONAL)

@@ -68,6 +68,12 @@ std::unique_ptr<SavedSessions> saved_sessions_in(const std::string& folder) {
   return nullptr;
 }
 
+Visitor visitor_of(const Session& session, const std::string& address) {
+  const Person& person = *session.person;
+  const bool sees = person.administers || person.scope;
+  return {person.name, address, sees, sees, session};
+}
+
 const char* way_of_login(const http::Request& request, const Session& session) {
   if (!authorization_by(request, "bearer").empty()) return "by a saved session";
   return session.password ? "by HTTP Basic" : "through the proxy";
@@ -106,12 +112,20 @@ std::optional<http::Answer> Access::identify(const http::Request& request, Visit
     std::string address = request.peer;
     const auto session = session_of(request, address);
     if (!session) return refusal(session.error());
-    const Person& person = *session->person;
-    const bool sees = person.administers || person.scope;
-    visitor = {person.name, address, sees, sees, *session};
-    if (session->is_new) note("login", person.name, address, way_of_login(request, *session));
+    visitor = visitor_of(*session, address);
+    if (session->is_new) note("login", visitor.name, address, way_of_login(request, *session));
   }
   return std::nullopt;
+}
+
+std::optional<Visitor> Access::visitor_at(const http::Request& request, std::int64_t known_ms) {
+  const Instant now = io::boottime_now();
+  const Instant known_at = now + milliseconds(known_ms - io::wall_now().value());
+  const auto session = sessions_.valid_at(authorization_by(request, "bearer"), known_at, now);
+  if (!session) return std::nullopt;
+  Visitor visitor = visitor_of(*session, request.peer);
+  visitor.is_unchecked = true;
+  return visitor;
 }
 
 Result<Session> Access::session_of(const http::Request& request, std::string& address) {

@@ -250,8 +250,7 @@ Result<Act> plan_limit(Visit& visit, const Object& form) {
   const RuleChanges::Record& saved = changes->records.back();
   const bool is_broken = std::ranges::any_of(row.readings, [&](const Reading& one) { return is_beyond(rule, one); });
   Act act{devices_topic, saved.key, saved.value, "set the limit " + rule.condition(),
-          is_broken ? "Saved. The latest value is already beyond this limit. The alarm follows if the next one is too."
-                    : "Saved. The limit applies from the device's next value."};
+          is_broken ? "Saved. The latest value is already beyond this limit." : "Saved."};
   const std::string replaces = form.text("replaces", act_key_bytes_max);
   if (replaces.empty() || replaces == saved.key) return act;
   // This change was stored before, and its answer was lost.

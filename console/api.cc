@@ -88,10 +88,13 @@ Status write_act(Cluster& cluster, const Act& act) {
 }  // namespace
 
 http::Answer Api::answer(const http::Request& request) {
+  std::optional<CaughtUp> ignored;
+  if (const auto last = state_.watcher.snapshot();
+      !last->log_error.empty() && last->at_ms >= 0 && !is_follower(request))
+    if (const auto known = state_.access.visitor_at(request, last->at_ms)) return answer_once(request, *known, ignored);
   Visitor visitor;
   if (auto refusal = state_.access.identify(request, visitor)) return std::move(*refusal);
   if (is_follower(request)) return follow(request, std::move(visitor));
-  std::optional<CaughtUp> ignored;
   return answer_once(request, visitor, ignored);
 }
 
@@ -142,6 +145,8 @@ http::Answer Api::answer_once(const http::Request& request, const Visitor& visit
   const auto turn = is_list ? lists_.take(visitor.name) : Turns::Turn();
   if (!turn) return failure(turn.error());
   const auto snapshot = state_.watcher.snapshot();
+  if (visitor.is_unchecked && (route->need != Need::state || snapshot->log_error.empty()))
+    return http::unavailable("The log does not answer, so only the last known state can be shown.");
   const auto view = visitor.scope() ? views_.of(snapshot, *visitor.scope()) : nullptr;
   Visit visit(state_, request, visitor, *snapshot, view.get());
   visit.name = std::move(name);

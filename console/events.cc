@@ -5,12 +5,12 @@
 #include "common/sites/key_tags.h"
 #include "common/text/event_columns.h"
 #include "common/text/strings.h"
-#include "common/text/utf8.h"
 #include "console/cursors.h"
 #include "console/missing.h"
 #include "console/routes.h"
 #include "console/site_names.h"
 #include "lake/reader/chart_reading.h"
+#include "ops/devices/whole_device.h"
 #include "ops/kafka/letter_rights.h"
 #include "ops/kafka/recent_events.h"
 #include "ops/kafka/scan.h"
@@ -72,6 +72,24 @@ Result<std::int64_t> select_by_time(const http::Request& request, Search& search
   return Error{Code::invalid, "by: expected timestamp or event_time"};
 }
 
+// The keys below a device's may be those of other devices.
+void leave_out_other_devices(const Visit& visit, Search& search) {
+  const std::string& key = search.filter.key;
+  std::set<std::string, std::less<>> foreign;
+  visit.console.devices.read([&](const Registry& all) {
+    const auto site = all.sites().find(all.site_of(key));
+    if (site == all.sites().end()) return;
+    const std::string start = site->first + '/', below = key + '/';
+    for_each_device(site->second, [&](const WholeDevice& device) {
+      if (!(start + std::string(device.name)).starts_with(below)) return;
+      for (const Device* own : device.keys) foreign.insert(start + own->name);
+    });
+  });
+  search.also = [also = std::move(search.also), foreign = std::move(foreign)](const EventView& event) {
+    return !foreign.contains(event.key()) && (!also || also(event));
+  };
+}
+
 // The broker is asked only for a viewer's own sites. Otherwise the time and the steps of a search for a neighbour would
 // tell that it exists, and how much it sends. False: the search names none of them.
 bool keep_to_shown_sites(const Visit& visit, Search& search) {
@@ -123,6 +141,7 @@ Result<std::vector<Range>> select_events(Visit& visit, Cluster& cluster, Cursors
   visit.entry.fields = "all";
   look_back.fall_back_on({filter.from_ms, filter.to_ms});
   const auto since_ms = TAKE(select_by_time(request, search, is_chart));
+  if (!request.parameter("one_device").empty()) leave_out_other_devices(visit, search);
   hide_unreadable_letters(search, cluster.options());
   auto ranges = visit.known_bounds ? ranges_within(*visit.known_bounds, partition)
                                    : ranges_since(cluster, visit.name, since_ms, partition);
@@ -205,13 +224,6 @@ void put_messages(Document& out, const Visit& visit, const std::vector<Event>& e
   });
 }
 
-std::set<std::string> keys_of_events(const std::vector<Event>& events) {
-  std::set<std::string> keys;
-  for (const Event& event : events)
-    if (event.key && text::valid_utf8(*event.key) == event.key->size()) keys.insert(*event.key);
-  return keys;
-}
-
 // Whether the request is a chart's first step, and selects by keys and time alone.
 bool begins_plain_chart(const Visit& visit, const Search& search) {
   const auto is_absent = [&](const char* name) { return visit.request.parameter(name).empty(); };
@@ -271,7 +283,7 @@ Status write_messages(Document& out, Visit& visit, Cluster& cluster) {
   CaughtUp end{std::move(awaited), cursors.of(whole, &Range::to)};
   out.put("end", end.cursor);
   put_messages(out, visit, found);
-  if (!request.parameter("names").empty()) put_device_names(out, visit, keys_of_events(found));
+  if (!request.parameter("names").empty()) put_device_names(out, visit, found);
   if (found.empty() && scan.finished() && look_back.missing().empty()) visit.caught_up = std::move(end);
   return put_progress(out, visit, cursors, look_back, total_size(ranges), scan.remaining(), moving);
 }

@@ -1,5 +1,7 @@
 #include "console/site_names.h"
 
+#include "common/text/utf8.h"
+#include "ops/devices/own_name.h"
 #include "ops/model/search_text.h"
 
 namespace edgelog::ops::console {
@@ -26,14 +28,17 @@ void put_site_names(Document& out, const Visit& visit) {
   });
 }
 
-void put_device_names(Document& out, Visit& visit, const std::set<std::string>& keys) {
+void put_device_names(Document& out, Visit& visit, const std::vector<Event>& events) {
+  std::map<std::string_view, const Event*> by_key;
+  for (const Event& event : events)
+    if (event.key && text::valid_utf8(*event.key) == event.key->size()) by_key.try_emplace(*event.key, &event);
   out.put_object("device_names", [&] {
     visit.console.devices.read([&](const Registry& all) {
-      for (const std::string& key : keys) {
+      for (const auto& [key, event] : by_key) {
         const std::string site(all.site_of(key));
         if (visit.is_viewer() && !visit.view()->whole_sites.contains(site)) continue;
         visit.named_sites.insert(site);
-        out.put(key, all.names().text_for(site, key));
+        out.put(key, all.names().text_for(site, *event, visit.name, own_name_in(*event)));
       }
     });
   });

@@ -10,8 +10,8 @@ const std::string& display_name(const Building& building);
 
 // Writes `site_names`: the display name of each of `visit.named_sites` that the visitor may see.
 void put_site_names(Document& out, const Visit& visit);
-// The names and rooms that people have given the devices of these keys; empty for one that has none.
-void put_device_names(Document& out, Visit& visit, const std::set<std::string>& keys);
+// By key, the name and room of each device that has sent one of these events; empty for one that has none.
+void put_device_names(Document& out, Visit& visit, const std::vector<Event>& events);
 
 // If the request has `by_display_name`, it orders the sites so and returns true.
 bool sort_by_display_name(const http::Request& request, std::vector<SiteSummary>& sites);

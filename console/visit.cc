@@ -6,7 +6,7 @@
 #include "common/fleet/declaration.h"
 #include "common/uplink/commands.h"
 #include "common/uplink/names.h"
-#include "ops/devices/door_name.h"
+#include "ops/devices/own_name.h"
 #include "ops/kafka/readings.h"
 
 namespace edgelog::ops::console {
@@ -54,9 +54,9 @@ Status Visit::fetch_events(std::span<Notice> alarms) {
   for (Notice& alarm : alarms) {
     if (!alarm.event) continue;
     topics_read.insert(alarm.topic);
-    console.devices.read(
-        [&](const Registry& all) { alarm.device = all.names().text_for(alarm.site, alarm.event->key.value_or("")); });
-    if (alarm.device.empty()) alarm.device = door_name_in(*alarm.event);
+    console.devices.read([&](const Registry& all) {
+      alarm.device = all.names().text_for(alarm.site, *alarm.event, alarm.topic, own_name_in(*alarm.event));
+    });
     Event shown = *alarm.event;
     if (is_viewer()) seal(alarm.topic).hide_place(shown);
     alarm.event = std::make_shared<const Event>(std::move(shown));

@@ -28,7 +28,7 @@ cp -r "$tree"/{debian,deploy,setup,docs,examples,edge-agent/mappings,edge-agent/
 
 # The manual links to the changelog, and to the exact rules beside the code.
 mkdir "$stage/edgelog/pages"
-(cd "$tree" && find ./*.md cli cloud-broker connect console deploy edge-agent enrol examples lake streams watch -name '*.md' \
+(cd "$tree" && find ./*.md cli cloud-broker connect console deploy edge-agent enrol erase examples lake streams watch -name '*.md' \
   -exec cp --parents --target-directory "$stage/edgelog/pages" {} +)
 
 for library in libcli11-dev nlohmann-json3-dev; do

@@ -71,13 +71,18 @@ def sites_of(folder: Path) -> dict[str, dict[str, str]]:
 
 @dataclass
 class Bundle:
-    """What a site on this machine takes of its bundle. It has one input, at addresses of its own."""
+    """What a site on this machine takes of its bundle. Its inputs have addresses of their own, all at one Mosquitto."""
 
     mapping: Path | str = ''  # a file, or the name of a mapping that ships
     input_keys: str = ''  # further lines of the [[input]] table
     subscribes: bool = False  # Only such an input has filters.
     streams: str = ''  # [stream.NAME] tables
-    other_inputs: tuple[str, ...] = ()
+    other_inputs: tuple[dict[str, Any], ...] = ()
+
+    def further_tables(self, mosquitto_port: int) -> str:
+        """As on a managed site, each further input subscribes."""
+        address = {'kind': 'mqtt', 'host': '127.0.0.1', 'port': mosquitto_port}
+        return ''.join(f'[[input]]\n{toml_lines(table | address)}' for table in self.other_inputs) + self.streams
 
 
 def toml_lines(table: dict[str, Any]) -> str:
@@ -97,6 +102,19 @@ def mapping_in(bundle: Path, name: str) -> Path | str:
     return bundle / name if (bundle / name).exists() or not (bundle.parent / name).exists() else bundle.parent / name
 
 
+def keys_of_site(table: dict[str, Any]) -> dict[str, Any]:
+    return {key: table[key] for key in ('time_zone', 'filters') if key in table}
+
+
+def further_input(bundle: Path, table: dict[str, Any]) -> dict[str, Any]:
+    """One without a mapping changes an input of the real site's own file, for which the default mapping stands in."""
+    return {
+        'name': table.get('name', ''),
+        'mapping': mapping_in(bundle, str(table.get('mapping', 'json'))),
+        **keys_of_site(table),
+    }
+
+
 def bundle_of(folder: Path, agent: str) -> Bundle:
     """An agent without a row gets the first row's."""
     if (folder / 'mapping.toml').exists():
@@ -106,22 +124,24 @@ def bundle_of(folder: Path, agent: str) -> Bundle:
     place = folder / 'fleet' / cells.get('bundle', '')
     settings = settings_in(place / 'bundle.toml')
     inputs = [{key: with_cells(value, cells) for key, value in table.items()} for table in tables_in(settings.get('input'))]
-    first, *others = sorted(inputs, key=lambda table: 'mapping' not in table) or [{}]
+    first, *others = sorted(inputs, key=lambda table: (table.get('name') != 'site', 'mapping' not in table)) or [{}]
     streams = settings['stream'] if isinstance(settings.get('stream'), dict) else {}
     return Bundle(
         mapping=mapping_in(place, str(first.get('mapping', ''))),
-        input_keys=toml_lines({key: first[key] for key in ('time_zone', 'filters') if key in first}),
+        input_keys=toml_lines(keys_of_site(first)),
         subscribes='filters' in first,
         streams=''.join(
             f'[stream.{json.dumps(topic)}]\n{toml_lines(table)}' for topic, table in streams.items() if isinstance(table, dict)
         ),
-        other_inputs=tuple(str(table.get('name', '')) for table in others),
+        other_inputs=tuple(further_input(place, table) for table in others),
     )
 
 
 def topics_of_agents(folder: Path, agents: list[str]) -> list[str]:
     """For --topics. Those that a mapping names in full exist from the start, unless topics.toml has them."""
-    files = [mapping for agent in agents if isinstance(mapping := bundle_of(folder, agent).mapping, Path)]
+    bundles = [bundle_of(folder, agent) for agent in agents]
+    mappings = [*(bundle.mapping for bundle in bundles), *(table['mapping'] for each in bundles for table in each.other_inputs)]
+    files = [mapping for mapping in mappings if isinstance(mapping, Path)]
     rules = [rule for file in files for rule in tables_in(settings_in(file).get('topic'))]
     streams = {str(event.get('stream', '')) for rule in rules for event in tables_in(rule.get('event'))}
     names = sorted(

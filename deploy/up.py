@@ -127,10 +127,8 @@ def local_site(args: argparse.Namespace, stack: Stack, k: int, name: str) -> Sit
     bundle = pipeline_folder.bundle_of(args.pipeline, name) if args.pipeline else pipeline_folder.Bundle()
     if args.mapping:
         bundle.mapping = Path(args.mapping).absolute() if Path(args.mapping).is_file() else str(args.mapping)
-    if bundle.other_inputs:
-        say(f'{name} has one input here, so it lacks these of its bundle: {", ".join(bundle.other_inputs)}')
-    return Site(stack, k, name, bundle.mapping or 'json', name, bundle.streams, subscribe=bundle.subscribes, link=False,
-                input_keys=bundle.input_keys)
+    return Site(stack, k, name, bundle.mapping or 'json', name, bundle.further_tables(stack.ports.site(k)),
+                subscribe=bundle.subscribes, link=False, input_keys=bundle.input_keys)
 
 
 def chosen_programs(args: argparse.Namespace) -> Path:

@@ -27,7 +27,6 @@ public class ReadEvents {
     }
   }
 
-  // Not for edgelog.origin, which is not text.
   static String header(ConsumerRecord<?, ?> record, String name) {
     var header = record.headers().lastHeader(name);
     return header == null ? "" : new String(header.value(), StandardCharsets.UTF_8);

@@ -18,7 +18,7 @@ try:
             continue
         if record.value() is None:  # a fence, not an event
             continue
-        headers = dict(record.headers() or [])  # bytes; edgelog.origin is not text
+        headers = dict(record.headers() or [])  # The values are bytes.
         site, _, device = (record.key() or b'').decode().partition('/')  # other producers may give no key
         time_ms = int(headers['edgelog.time']) if headers.get('edgelog.clock') == b'ok' else record.timestamp()[1]
         print(time_ms, site, device, json.loads(record.value()), flush=True)

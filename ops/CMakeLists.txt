@@ -1,7 +1,6 @@
 edgelog_library(ops/model DEPENDS common_csv common_fleet common_json common_record common_text common_uplink PkgConfig::UTF8PROC)
 edgelog_library(ops/devices HOT DEPENDS ops_model)
-edgelog_library(ops/kafka DEPENDS common_audit ops_devices common_client common_config common_http common_net common_sites)
+edgelog_library(ops/kafka DEPENDS common_audit ops_devices common_client common_config common_http common_net common_refill common_sites)
 edgelog_library(ops/adapters DEPENDS common_worker lake_reader ${CCTZ_LIBRARY})
-edgelog_library(ops/erase HOT DEPENDS lake_reader)
 edgelog_library(ops/use HOT DEPENDS ops_adapters common_meter)
 edgelog_library(ops/pipeline DEPENDS ops_adapters common_enrol)

@@ -32,7 +32,7 @@ def is_too_wide(rights: list[dict[str, Any]], topics: list[str]) -> bool:
 
 
 def narrow_own_logins(place: Place, topics: list[str]) -> None:
-    """`edgelog user add` writes the Deny rules, and leaves running queries their topics."""
+    """`edgelog user add` writes the Deny rules, and leaves running queries and sources their topics."""
     users = {user['name']: user['rights'] for user in rows('user', 'list')}
     for name, role in logins.ROLES.items():
         user = f'{name}-{place.node}'
@@ -51,7 +51,7 @@ def name_other_writers(topic: str, wait_ms: int) -> None:
 
 
 def narrow(place: Place) -> None:
-    """Call it while the workers run, since they say which topics their queries write."""
+    """Call it while the workers run, since they say which topics they write."""
     try:
         topics = command_topics()
         narrow_own_logins(place, list(topics))

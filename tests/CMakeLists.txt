@@ -24,8 +24,9 @@ target_compile_features(sync_shim PRIVATE cxx_std_23)
 target_link_libraries(sync_shim PRIVATE ${CMAKE_DL_LIBS})
 set_target_properties(sync_shim PROPERTIES LIBRARY_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR}/tests)
 
-# Only ./run check runs these, on optimised programs. The preset quick builds one only when it is named.
+# ./run test runs none of these, so the preset quick builds one only when it is named.
+set(slow_tests test_cloud-broker_partition test_edge-agent_adapters test_lake_tables compat_gateway)
+add_dependencies(slow_tests ${slow_tests})
 if(CMAKE_BUILD_TYPE STREQUAL "Debug" AND CMAKE_CXX_FLAGS_DEBUG STREQUAL "-O0")
-  set_target_properties(test_cloud-broker_partition test_edge-agent_adapters test_lake_tables test_power_cuts
-    compat_gateway PROPERTIES EXCLUDE_FROM_ALL TRUE)
+  set_target_properties(${slow_tests} test_power_cuts PROPERTIES EXCLUDE_FROM_ALL TRUE)
 endif()

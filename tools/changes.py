@@ -35,7 +35,7 @@ def bounded_in_complexity(root: Path) -> set[Path]:
 def to_lint(root: Path, files: list[Path], included: Callable[[Path, Path], includes.Includes]) -> list[Path]:
     """Those of the files that have changed, or for which `included` names a changed one."""
     changed = None if os.environ.get('EDGELOG_LINT') == 'all' or not (root / '.git').exists() else since(root, LINTED)
-    if changed is None or Path('.clang-tidy') in changed:
+    if changed is None or changed & {Path('.clang-tidy'), Path('.clang-format')}:
         return files
     spelled = {f'"{path}"' for path in changed}
     return [file for file in files if file in changed or spelled & included(root, file)]

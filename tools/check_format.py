@@ -1,9 +1,10 @@
 #!/usr/bin/env python3
-"""Every C++ file is as clang-format 22 writes it with .clang-format. --fix (./run fmt) writes it so."""
+"""Every C++ file that changes.py names is as clang-format 22 writes it with .clang-format. --fix (./run fmt) writes it so."""
 import shutil
 import subprocess
 import sys
 
+import changes
 import sources
 
 
@@ -15,11 +16,15 @@ def clang_format(root, files, *more):
                             chunks)
 
 
+def changed(root):
+    return changes.to_lint(root, sources.cpp_files(root), lambda *_: frozenset())
+
+
 def check(root):
     if not (root / '.clang-format').exists():
         shutil.copy(sources.ROOT / '.clang-format', root / '.clang-format')  # the examples' folder
     bad = []
-    for run in clang_format(root, sources.cpp_files(root), '--dry-run', '-Werror'):
+    for run in clang_format(root, changed(root), '--dry-run', '-Werror'):
         bad += [line.replace('error: ', '') for line in run.stderr.splitlines() if 'error:' in line]
     seen = {line.split(':')[0]: line for line in reversed(bad)}  # the first place of each file will do
     return sorted(seen.values())
@@ -32,6 +37,6 @@ EXAMPLES = [
 
 if __name__ == '__main__':
     if '--fix' in sys.argv:
-        clang_format(sources.ROOT, sources.cpp_files(), '-i')
+        clang_format(sources.ROOT, changed(sources.ROOT), '-i')
         sys.exit(0)
     sources.main(check, EXAMPLES)

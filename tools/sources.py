@@ -12,7 +12,7 @@ ROOT = Path(__file__).resolve().parents[1]
 SKIPPED = 77  # ctest's and ./run's code for "could not be tried here"
 OURS = ('common', 'cloud-broker', 'edge-agent', 'gateway', 'firmware-sim', 'examples', 'tests', 'streams', 'connect', 'cli',
         'ops', 'watch', 'console',
-        'enrol', 'lake')
+        'enrol', 'erase', 'lake')
 
 
 def cpp_files(root=ROOT, folders=OURS, endings=('.h', '.cc')):

@@ -133,7 +133,9 @@ class Alerting {
   Status update_and_send(const Board::Surveyed& surveyed) {
     StoredAlerts& alerts = term_->alerts;
     collect();
-    const auto caught_up = TAKE(alerts.follow_log(*surveyed.sites));
+    const EventPlaces untried = board_.untried.load();
+    const auto caught_up = TAKE(alerts.follow_log(*surveyed.sites, untried));
+    if (!untried.empty()) board_.untried.store({});
     behind_ = !caught_up;
     if (std::exchange(term_->surveyed_at, surveyed.at) != surveyed.at) {
       const Observation nothing_known{{}, [](const std::string&, const std::string&) { return true; }};

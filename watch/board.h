@@ -37,6 +37,8 @@ struct WatchConfig {
 
 using Digests = std::map<std::string, Digest>;  // by the destination's id
 
+using EventPlaces = std::vector<std::pair<Source, std::int64_t>>;  // with the offset
+
 inline constexpr const char* not_elected_yet = "it has not joined its group yet";
 
 struct Board {
@@ -71,6 +73,9 @@ struct Board {
   http::Shared<Surveyed> surveyed;
   http::Shared<FullDisks> full_disks;  // They are known also while the log can store nothing.
   http::Shared<Digests> digests;
+  // The latest events of devices that have just got a limit, of each key the newest first. The thread that lists the
+  // devices fills it only while it is empty, and that of the alarms empties it.
+  http::Shared<EventPlaces> untried;
   http::Shared<std::vector<std::string>> problems;  // of `watch` itself
   Counter events, messages;
   Gauge devices;

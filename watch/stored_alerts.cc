@@ -17,6 +17,11 @@ constexpr Duration places_period = seconds(30), alarms_late_after = seconds(30),
 // A login may be kept from some topics, which is the operator's choice.
 bool hides_alarms(const std::string&, const Error& error) { return error.code != Code::io; }
 
+// See Origin::place.
+std::int64_t place_hash(const std::string& topic, const EventFeed::Place& place, PartitionIndex partition) {
+  return static_cast<std::int64_t>(fnv1a(fmt::format("{}/{}/{}", topic, place.id, partition.value())) >> 17);
+}
+
 }  // namespace
 
 StoredAlerts::StoredAlerts(const WatchConfig& config, Cluster& cluster)
@@ -109,8 +114,7 @@ Status StoredAlerts::read_commands() {
 }
 
 Reader::Visit StoredAlerts::visitor(const EventFeed::Lane& lane, const Presences& sites) {
-  const std::uint64_t hash = fnv1a(fmt::format("{}/{}/{}", *lane.topic, lane.place->id, lane.range.partition.value()));
-  const auto place = static_cast<std::int64_t>(hash >> 17);
+  const std::int64_t place = place_hash(*lane.topic, *lane.place, lane.range.partition);
   return [this, &sites, place, old_end = lane.old_end(), seen = lane.seen, now = alerts_now(),
           origin = Alarms::Origin{*lane.topic}](const EventView& event) mutable {
     const bool predates = event.offset < old_end && event.time_ms < since_ms_ &&
@@ -126,12 +130,32 @@ Reader::Visit StoredAlerts::visitor(const EventFeed::Lane& lane, const Presences
   };
 }
 
+// No alarm waits for these. Where one cannot be read at once, its limit applies from the device's next value.
+void StoredAlerts::try_new_limits(const EventPlaces& untried, const Presences& sites) {
+  if (untried.empty()) return;
+  const Instant deadline = io::boottime_now() + seconds(1);
+  Reader reader(cluster_);
+  reader.wait_for_bucket_until(io::boottime_now());
+  for (const auto& [source, offset] : untried) {
+    const auto place = feed_.places().find(source.topic);
+    if (place == feed_.places().end() || io::boottime_now() > deadline) continue;
+    const Origin origin{source.topic, place_hash(source.topic, place->second, source.partition)};
+    Range range{source.partition, offset, offset + 1};
+    const Reader::Visit visit = [&](const EventView& event) {
+      alarms_->try_new_limits(event, origin, sites, alerts_now());
+      return true;
+    };
+    std::ignore = reader.read_some(source.topic, range, visit, 32 << 10);
+  }
+}
+
 // The ends are found before the commands are read, so a mute or rule applies to each event that follows it (O14).
-Result<bool> StoredAlerts::follow_log(const Presences& sites) {
+Result<bool> StoredAlerts::follow_log(const Presences& sites, const EventPlaces& untried) {
   feed_.find_ends();
   TRY(read_commands());
   const auto current = feed_.read([&](const EventFeed::Lane& lane) { return visitor(lane, sites); });
   feed_error_ = current ? "" : current.error().what;
+  try_new_limits(untried, sites);
   if (current && *current) {
     current_at_ = io::boottime_now();
     alarms_->pass_time(sites, alerts_now());

@@ -18,7 +18,7 @@ class StoredAlerts {
 
   // Takes the mutes, acknowledgements and rules that commands have written. Then it reads events for a moment, and
   // raises and ends alarms. Returns whether it has reached the end of all topics.
-  Result<bool> follow_log(const Presences& sites);
+  Result<bool> follow_log(const Presences& sites, const EventPlaces& untried);
   void update_faults(Observation observation, const Presences& sites);
   // Drops what no destination needs any more.
   void tidy();
@@ -41,6 +41,7 @@ class StoredAlerts {
   Status read_commands();
   Status load_devices();
   void fetch_events();
+  void try_new_limits(const EventPlaces& untried, const Presences& sites);
   Reader::Visit visitor(const EventFeed::Lane& lane, const Presences& sites);
 
   const WatchConfig& config_;

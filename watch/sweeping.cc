@@ -1,7 +1,7 @@
 #include "watch/sweeping.h"
 
 #include "common/base/log.h"
-#include "ops/erase/sweeper.h"
+#include "erase/log/sweeper.h"
 
 namespace edgelog::ops::watch {
 namespace {

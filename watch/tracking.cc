@@ -1,10 +1,12 @@
 // The thread that follows the events and keeps edgelog.devices.
 #include <fmt/core.h>
 
+#include <ranges>
 #include <set>
 
 #include "common/base/log.h"
 #include "ops/devices/rows.h"
+#include "ops/devices/whole_device.h"
 #include "ops/kafka/follower.h"
 #include "ops/kafka/replacements.h"
 #include "ops/kafka/table_writer.h"
@@ -72,6 +74,7 @@ class Tracking {
     TRY(own_rows_.read_on([&](const EventView& record) {
       tracker_->learn_duties(record);
       has_new_replacements_ |= marks_.read(json_, record);
+      if (record.key().starts_with(rule_prefix)) note_caretakers_rule(record);
       if (registry_.names().read(json_, record)) return true;
       if (read_interval_row(registry_, json_, record) || record.key().starts_with('/')) return true;
       if (!record.record.value) {
@@ -83,6 +86,32 @@ class Tracking {
       return true;
     }));
     return devices_.flush();
+  }
+
+  void note_caretakers_rule(const EventView& record) {
+    const Object rule = Object::parse(json_, record.value());
+    const std::string site = rule.text("site"), key = rule.text("devices", Registry::key_bytes_max);
+    if (!site.empty() && key.starts_with(site + '/')) newly_ruled_.emplace(site, key.substr(site.size() + 1));
+  }
+
+  // Call it when all events have been read, so that no newer one precedes the rule. A silent device's value is too old.
+  void offer_latest_events() {
+    if (newly_ruled_.empty() || !board_.untried.load().empty()) return;
+    EventPlaces places;
+    for (const auto& [site_name, name] : std::exchange(newly_ruled_, {})) {
+      const auto site = registry_.sites().find(site_name);
+      if (site == registry_.sites().end()) continue;
+      for_each_device(site->second, [&](const WholeDevice& device) {
+        if (device.name == name && !device.silent() && !device.offline()) add_latest_places(device, places);
+      });
+    }
+    board_.untried.store(std::move(places));
+  }
+
+  void add_latest_places(const WholeDevice& device, EventPlaces& places) const {
+    for (const Device* key : device.keys)
+      for (const Latest& latest : std::views::reverse(key->latest))
+        places.emplace_back(registry_.source(latest.source), latest.offset);
   }
 
   // A failure must not stop the watching of devices. If the topic was deleted, it gets all of them again.
@@ -143,6 +172,7 @@ class Tracking {
         knows_all_ = true;
       }
       current_at_ = now;
+      offer_latest_events();
       board_.readiness.clear("devices");
     } else if (now - current_at_ > unwatched_after) {
       board_.readiness.set("devices", current ? "it is still reading older events" : current.error().what);
@@ -186,6 +216,7 @@ class Tracking {
   Follower own_rows_{cluster_, devices_topic};
   TableWriter devices_{cluster_, devices_topic}, sites_{cluster_, watch_topic};
   json::Reader json_;
+  std::set<std::pair<std::string, std::string>> newly_ruled_;  // sites and their devices
   MeterMarks marks_;
   bool has_new_replacements_ = false;
   Uuid undone_id_{};

@@ -10,7 +10,7 @@
 #include "common/io/files.h"
 #include "common/text/strings.h"
 #include "common/uplink/imported.h"
-#include "lake/requests/request.h"
+#include "erase/request/request.h"
 #include "ops/kafka/follower.h"
 #include "ops/kafka/undone.h"
 #include "ops/kafka/undone_entries.h"

@@ -3,13 +3,13 @@
 #include <fmt/core.h>
 
 #include "cli/backup/stored_table.h"
-#include "cli/erase/rights.h"
 #include "cloud-broker/access/records.h"
 #include "common/io/process.h"
 #include "common/record/check.h"
-#include "lake/requests/versions.h"
+#include "erase/log/finder.h"
+#include "erase/request/versions.h"
+#include "erase/run/rights.h"
 #include "ops/adapters/terminal.h"
-#include "ops/erase/finder.h"
 #include "ops/kafka/undone.h"
 #include "ops/kafka/undone_entries.h"
 #include "ops/model/format.h"
@@ -186,7 +186,9 @@ Status LaterErasures::add_records(broker::Store& store, const broker::Controller
     // A restore keeps each batch's producer, by which readers skip an undone import.
     const auto request = request_in(topic, key, value);
     if (request && request->version != lake::undo_version) requests.push_back(*request);
-    if (request && request->replaced && !request->results) replacements_.push_back(replacement_line(*request));
+    if (!request || !request->replaced || request->results) continue;
+    replacements_.push_back(replacement_line(*request));
+    replacing_imports_.insert(request->replaced->import);
   }
   return hide_events(store, controller, plan, requests);
 }

@@ -1,10 +1,12 @@
 #pragma once
 // A restore keeps what was erased or undone after its backup. It adds those records to the new log and lists the places
 // of their events before any broker opens it, so no reader shows the events in between.
+#include <set>
+
 #include "cli/backup/erasure_records.h"
 #include "cli/backup/present_log.h"
 #include "cloud-broker/restore/drivers/log_builder.h"
-#include "lake/requests/request.h"
+#include "erase/request/request.h"
 
 namespace edgelog::backup {
 
@@ -21,6 +23,8 @@ class LaterErasures {
   Status add_to(restore::LogBuilder& builder, const restore::Plan& plan);
   // The last step of builder.finish().
   Status add_records(broker::Store& store, const broker::Controller& controller, const restore::Plan& plan);
+  // After add_records(): the ids of the imports that have replaced events since the backup.
+  const std::set<std::string>& replacing_imports() const { return replacing_imports_; }
   // After builder.finish().
   std::vector<std::string> report(const restore::Plan& plan) const;
 
@@ -33,6 +37,7 @@ class LaterErasures {
   bool has_read_file_ = false, has_read_present_ = false, has_unsearched_history_ = false;
   std::string problem_;
   std::vector<std::string> replacements_;  // a line for each whose import is later than the backup
+  std::set<std::string> replacing_imports_;
   std::int64_t requests_ = 0, imports_ = 0, events_ = 0;
 };
 

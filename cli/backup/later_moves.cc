@@ -14,20 +14,6 @@
 namespace edgelog::backup {
 namespace {
 
-using TableRows = std::map<std::string, std::string>;
-
-Result<TableRows> rows_with_prefix(const StoredTable& table, std::string_view prefix) {
-  TableRows rows;
-  const Status read = table.replay([&](const broker::ReplayedRecord& record) -> Status {
-    const std::string key(as_text(record.key));
-    rows.erase(key);
-    if (record.value && key.starts_with(prefix)) rows.emplace(key, as_text(*record.value));
-    return Ok{};
-  });
-  TRY(read);
-  return rows;
-}
-
 // The key is serves/AGENT/SITE.
 std::string agent_of_assignment(std::string_view key) {
   text::take_until(key, '/');
@@ -65,12 +51,12 @@ Result<std::vector<std::string>> keep_later_moves(PresentLog* present, broker::S
   const std::string mark(ops::SiteRegister::mark_key), sites(fleet::sites_topic);
   const Lines not_kept{"Agents' sites: as at the backup. Repeat each later `edgelog agent move`."};
   const StoredTable new_register{store, controller, ops::watch_topic};
-  const auto saved = rows_with_prefix(new_register, mark);
+  const auto saved = new_register.rows(mark);
   if (!saved || !saved->contains(mark)) return Lines{};  // The agents' next reports begin the register.
   if (present == nullptr) return not_kept;
   const broker::Controller& known = present->inventory().controller;
-  const auto assignments = rows_with_prefix({present->store(), known, ops::watch_topic}, mark + '/');
-  const auto labels = rows_with_prefix({present->store(), known, sites}, fleet::key_of(fleet::Kind::labels, ""));
+  const auto assignments = StoredTable{present->store(), known, ops::watch_topic}.rows(mark + '/');
+  const auto labels = StoredTable{present->store(), known, sites}.rows(fleet::key_of(fleet::Kind::labels, ""));
   if (!assignments || !labels) return not_kept;
 
   const std::set<std::string> agents = moved_agents(*assignments, *saved);

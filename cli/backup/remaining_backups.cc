@@ -45,8 +45,6 @@ void add_former_logs(ops::Cluster& cluster, Remainders& remainders) {
                           "delete the folders that `sudo edgelog status` names on each server"});
 }
 
-}  // namespace
-
 // A rehearsal may have the real server's folder mounted.
 Result<Destination> store_beside_backups(ops::Cluster& cluster, const Path& root) {
   const Error none{Code::not_found, "this machine makes no nightly backups of the cluster"};
@@ -59,6 +57,7 @@ Result<Destination> store_beside_backups(ops::Cluster& cluster, const Path& root
   return nightly;
 }
 
+// Each further backup has the events too, until the log loses them at `in_log_until_ms`, which may be unknown.
 Remainders remainders_in_backups(ops::Cluster& cluster, const Result<Destination>& nightly,
                                  std::int64_t in_log_until_ms) {
   if (const auto members = ops::memberships(cluster); !members && members.error().code == Code::unsupported)
@@ -74,6 +73,30 @@ Remainders remainders_in_backups(ops::Cluster& cluster, const Result<Destination
   remainders.push_back(remainder_of_nightly(*nightly, in_log_until_ms));
   remainders.push_back({"Other backups, copies of that folder, and exports", Remainder::End::by_step, "delete them"});
   return remainders;
+}
+
+class BackupStore final : public ops::erasing::Store {
+ public:
+  BackupStore(ops::Cluster& cluster, Result<Path> root) : cluster_(cluster), root_(std::move(root)) {}
+
+  Status obey(ops::erasing::Outcome& /*outcome*/) override {
+    nightly_.emplace(root_ ? store_beside_backups(cluster_, *root_) : Result<Destination>(root_.error()));
+    return Ok{};
+  }
+  void add_remains(ops::erasing::Outcome& outcome) override {
+    if (nightly_) outcome.remainders.append_range(remainders_in_backups(cluster_, *nightly_, outcome.in_log_until_ms));
+  }
+
+ private:
+  ops::Cluster& cluster_;
+  const Result<Path> root_;
+  std::optional<Result<Destination>> nightly_;
+};
+
+}  // namespace
+
+std::unique_ptr<ops::erasing::Store> store_of_backups(ops::Cluster& cluster, Result<Path> root) {
+  return std::make_unique<BackupStore>(cluster, std::move(root));
 }
 
 }  // namespace edgelog::backup

@@ -9,6 +9,7 @@
 #include "cli/backup/destination.h"
 #include "cli/backup/later_logins.h"
 #include "cli/backup/later_moves.h"
+#include "cli/backup/later_tables.h"
 #include "cli/backup/original_hosts.h"
 #include "cli/backup/report.h"
 #include "cloud-broker/cluster/left_cluster.h"
@@ -163,8 +164,10 @@ void Restoration::read_present_log() {
   auto opened = PresentLog::open(options_.data);
   uncounted_ = opened || opened.error().code == Code::not_found ? "" : opened.error().what;
   present_ = opened ? std::move(*opened) : nullptr;
-  if (present_ && is_of_same_server(*present_, options_.data, plan_, is_paused(options_.root)))
+  if (present_ && is_of_same_server(*present_, options_.data, plan_, is_paused(options_.root))) {
     later_erasures_.read_present(*present_);
+    lost_imports_.read_present(*present_);
+  }
 }
 
 void Restoration::draw_balance() {
@@ -308,7 +311,11 @@ Status Restoration::build_log(const Path& staging) {
   Result<std::vector<std::string>> moves = std::vector<std::string>();
   builder.before_closing([&](broker::Store& store, const Inventory& inventory) -> Status {
     moves = keep_later_moves(later_logins_ ? present_.get() : nullptr, store, inventory.controller, plan_.heading.at);
-    return moves ? later_erasures_.add_records(store, inventory.controller, plan_) : moves.error();
+    if (!moves) return moves.error();
+    if (later_logins_) TRY(keep_later_tables(*present_, store, inventory.controller, plan_.heading.at));
+    TRY(later_erasures_.add_records(store, inventory.controller, plan_));
+    return lost_imports_.add_records(store, inventory.controller, later_erasures_.replacing_imports(),
+                                     plan_.heading.at);
   });
   TRY(builder.finish(replaced));
   std::vector<std::string> losses = rollback_lines(rollbacks);
@@ -317,7 +324,7 @@ Status Restoration::build_log(const Path& staging) {
                                  ops::plural(builder.removed_keys(), "order")));
   if (findings_)
     losses.insert(losses.begin(), fmt::format("This cluster writes to {}/{}.", bucket_->url(), generation_));
-  for (const auto& lines : {losses, logins, *moves, later_erasures_.report(plan_)})
+  for (const auto& lines : {losses, logins, *moves, later_erasures_.report(plan_), lost_imports_.report()})
     report_.insert(report_.end(), lines.begin(), lines.end());
   return note_age_of_logins(staging, options_.data, plan_, later_logins_);
 }

@@ -8,6 +8,7 @@
 
 #include "cli/backup/lake_restore.h"
 #include "cli/backup/later_erasures.h"
+#include "cli/backup/lost_imports.h"
 #include "cli/backup/present_log.h"
 #include "cli/backup/remote_settings.h"
 #include "cli/backup/revocations.h"
@@ -107,6 +108,7 @@ class Restoration {
   std::string unread_revocations_;
   std::vector<std::string> access_lines_;
   LaterErasures later_erasures_;
+  LostImports lost_imports_;
   std::string uncounted_;
   std::vector<restore::Balance> balance_;
   std::vector<LakeRestore> lakes_;

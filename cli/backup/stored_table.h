@@ -1,5 +1,6 @@
 #pragma once
 // Reads and extends one of our compacted topics, which have one partition, in a log that no broker has open.
+#include <map>
 #include <optional>
 #include <string>
 
@@ -9,13 +10,17 @@
 
 namespace edgelog::backup {
 
-// Both do nothing if the log lacks the topic.
+using TableRows = std::map<std::string, std::string>;  // by key
+
+// Its functions do nothing if the log lacks the topic.
 struct StoredTable {
   broker::Store& store;
   const broker::Controller& controller;
   std::string topic;
 
   Status replay(const broker::InternalLog::Take& take) const;
+  // The newest committed value of each key that has this prefix.
+  Result<TableRows> rows(std::string_view prefix = {}) const;
   // Without a value, it is a tombstone.
   Status append(std::string_view key, std::optional<std::string_view> value, WallMillis at) const;
 };

@@ -80,7 +80,7 @@ Cells notice_cells(const Notice& notice, std::int64_t now_ms) {
           notice.site.empty() ? "-" : notice.site,
           state,
           minute_text(notice.since_ms),
-          duration_text(std::max<std::int64_t>(0, (notice.open ? now_ms : notice.ended_ms) - notice.since_ms)),
+          duration_text(std::max<std::int64_t>(0, (notice.ended_ms < 0 ? now_ms : notice.ended_ms) - notice.since_ms)),
           detail.empty() ? "-" : detail,
           std::string(class_title(notice.alert_class()))};
 }

@@ -13,7 +13,7 @@ namespace {
 Result<Backups> recorded_backups(Cluster& cluster) {
   Backups recorded;
   if (!cluster.topic(fleet::sites_topic)) return recorded;
-  TRY(TopicFollower(cluster, fleet::sites_topic).read_on([&](const EventView& record) {
+  TRY(Follower(cluster, std::string(fleet::sites_topic)).read_on([&](const EventView& record) {
     recorded.add(record.key(), record.value());
     return true;
   }));

@@ -6,6 +6,7 @@
 #include "cli/import/import.h"
 #include "cli/import/preview.h"
 #include "common/config/quantity.h"
+#include "common/text/iso8601.h"
 #include "common/text/strings.h"
 #include "common/text/utf8.h"
 
@@ -63,10 +64,22 @@ Result<SettingChanges> ask_for_retention(const std::string& topic) {
 
 // Without --yes, the confirmation has shown that there is a terminal.
 Status create_import_topic(Call& call, const importing::Target& target) {
-  const bool asks = !call.has("yes") && target.lakes.empty();
-  const auto settings = TAKE(asks ? ask_for_retention(call.text("topic")) : Result<SettingChanges>(SettingChanges{}));
+  SettingChanges settings;
+  if (target.lakes.empty() && call.has("yes")) settings = SettingChanges{{"retention.ms", "-1"}};
+  if (target.lakes.empty() && !call.has("yes")) settings = TAKE(ask_for_retention(call.text("topic")));
   const Status created = create_topic(call.cluster(), {call.text("topic"), -1, -1, settings});
   return created || created.error().code != Code::exists ? created : call.cluster().refresh();
+}
+
+// A new building's rows are younger than its history, so a join finds none of them.
+void tell_how_to_backdate(const Call& call, ImportFiles& files) {
+  std::int64_t first_ms = INT64_MAX;
+  for (importing::Import& file : files) first_ms = std::min(first_ms, file.file().findings().period.first_ms);
+  for (const std::string& query : files[0].target().joining_queries)
+    tell(printable(fmt::format(
+        "The query {0} joins these events with the rows that its lookup tables had at their time. If the rows of {1} "
+        "were added later, run for each such table: edgelog recompute {0} --from {2} --table TABLE={1}",
+        query, call.text("site"), text::format_iso8601(WallMillis{first_ms}))));
 }
 
 Status write_files(Call& call, ImportFiles& files) {
@@ -80,6 +93,7 @@ Status write_files(Call& call, ImportFiles& files) {
   for (const importing::Import& file : files)
     if (file.counts().written > 0) ids += ' ' + file.id();
   if (!ids.empty()) tell("To take it back: edgelog import --undo" + ids);
+  if (written && !ids.empty()) tell_how_to_backdate(call, files);
   if (const auto meters = files[0].meters(); written && !meters.empty())
     tell(printable(
         fmt::format("The console charts the use of {} by month: open Sites, then {}.", meters[0], call.text("site"))));
@@ -194,7 +208,7 @@ std::vector<Command> import_commands() {
       {"overlap", "skip|add", "what to do in a period in which a device has events already"},
       {"replace", "", "the rows take the place of each device's stored events, from its first row to its last"},
       {"again", "", "disregard earlier imports that retention has deleted from the log"},
-      {"anyway", "", "go on although rows repeat, run backwards, are mostly unusable, or were erased"},
+      {"anyway", "", "go on although rows repeat, run backwards, are mostly unusable, were erased, or would expire"},
       {"list", "", "list the imports, with their ids"},
       {"undo", "", "take back the imports with these ids, or of these files with these flags"},
       {"dry-run", "", "show what would be imported or undone, and change nothing"},

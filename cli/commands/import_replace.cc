@@ -63,23 +63,30 @@ Result<WallMillis> write_replacement(Call& call, importing::Import& import, cons
   return WallMillis{past.own.arrivals.first_ms - 1};
 }
 
+Status remove_replaced_events(Call& call, const erasing::Replacement& replacement, const std::string& sentence) {
+  Lakes lakes(call.cluster());
+  erasing::Act act{call.cluster(), lakes, call.has("timeout") ? call.cluster().options().timeout : seconds(600)};
+  TRY(lakes.find(std::min<Duration>(act.timeout, seconds(10))));
+  TRY(request_replacement(act, replacement));
+  erasing::Run run = run_of(call, act);
+  TRY(run.store_requests());
+  return finish_run(call, act, run, {.done = {sentence}});
+}
+
 Status carry_out_replacement(Call& call, importing::Import& import, const importing::ReplacedEvents& events,
                              const importing::ReplacementPlan& plan) {
   const auto made = TAKE(plan.made ? Result<WallMillis>(*plan.made) : write_replacement(call, import, events, plan));
   call.concerned = "replacement of " + plural(plan.stored.events, "event");
-  EraseCommand::Replacement replacement{
-      .topic = events.topic,
-      .past = {plan.id, {}},
-      .made = made,
-      .sentence = plan.made ? "An earlier run has imported this file, so there was nothing left to import."
-                            : fmt::format("Imported {} in the place of {}.", plural(plan.in_file.events, "event"),
-                                          count_text(plan.stored.events)),
-      .timeout = call.has("timeout") ? call.cluster().options().timeout : seconds(600)};
+  erasing::Replacement replacement{.topic = events.topic, .past = {plan.id, {}}, .made = made};
   for (const auto& [name, device] : events.file.findings().devices) {
     replacement.keys.push_back(events.site + '/' + name);
     replacement.past.periods.emplace_back(WallMillis{device.period.first_ms}, WallMillis{device.period.last_ms + 1});
   }
-  TRY(EraseCommand(call).replace_past(replacement));
+  TRY(remove_replaced_events(call, replacement,
+                             plan.made
+                                 ? "An earlier run has imported this file, so there was nothing left to import."
+                                 : fmt::format("Imported {} in the place of {}.", plural(plan.in_file.events, "event"),
+                                               count_text(plan.stored.events))));
   const auto past = TAKE(read_stored_past(call.cluster(), events, plan.id));
   if (past.others.events == 0) return Ok{};
   return Error{Code::io,

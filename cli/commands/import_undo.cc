@@ -16,6 +16,7 @@ using importing::ImportRecord;
 
 std::string import_state(const ImportRecord& record) {
   if (record.undone) return "undone";
+  if (record.lost) return "lost";
   return record.events < 0 ? "unfinished" : "finished";
 }
 
@@ -144,9 +145,12 @@ Status import_undo(Call& call) {
     call.concerned_sites.push_back(record.site);
     TRY(hide_import(call.cluster(), record));
   }
-  return EraseCommand(call).undo_imports(records,
-                                         {imports == 0 ? nothing : fmt::format("Undid {}.", what), events,
-                                          call.has("timeout") ? call.cluster().options().timeout : seconds(600)});
+  Lakes lakes(call.cluster());
+  erasing::Act act{call.cluster(), lakes, call.has("timeout") ? call.cluster().options().timeout : seconds(600)};
+  TRY(lakes.find(std::min<Duration>(act.timeout, seconds(10))));
+  TRY(request_undo(act, records));
+  erasing::Run run = run_of(call, act);
+  return finish_run(call, act, run, {.done = {imports == 0 ? nothing : fmt::format("Undid {}.", what)}}, events);
 }
 
 }  // namespace edgelog::ops::cli

@@ -3,15 +3,15 @@
 
 #include "cli/commands/call.h"
 #include "cli/commands/commands.h"
-#include "cli/erase/logs.h"
-#include "cli/erase/rights.h"
 #include "cli/lake/files.h"
 #include "cli/lake/lakes.h"
 #include "common/config/quantity.h"
 #include "common/io/files.h"
 #include "common/text/lines.h"
 #include "common/text/strings.h"
-#include "lake/requests/followed_field.h"
+#include "erase/request/followed_field.h"
+#include "erase/run/logs.h"
+#include "erase/run/rights.h"
 #include "lake/tables/records.h"
 #include "ops/model/object.h"
 

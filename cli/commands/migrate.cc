@@ -4,13 +4,14 @@
 #include "cli/commands/call.h"
 #include "cli/commands/commands.h"
 #include "cli/commands/consent.h"
-#include "cli/erase/logs.h"
 #include "cli/import/admin_login.h"
 #include "cli/import/undo_rights.h"
 #include "cli/migrate/history.h"
 #include "cli/migrate/logins.h"
 #include "cli/migrate/settings.h"
 #include "common/config/kafka.h"
+#include "erase/run/logs.h"
+#include "ops/kafka/declarations.h"
 #include "ops/kafka/follower.h"
 #include "ops/kafka/options.h"
 #include "ops/model/watched.h"
@@ -73,6 +74,11 @@ Status report_settings(Call& call, Cluster& to, Lines& lines) {
                                 plural(summary.removed, "setting")));
   if (lines.empty()) lines.emplace_back("There is no setting left to copy.");
   report_compaction(summary.uncompacted, is_dry_run, lines);
+  if (!summary.started_queries.empty())
+    lines.push_back(
+        fmt::format("These queries have run in the new cluster, and keep the past that their lookup "
+                    "tables have there: {}.",
+                    joined(summary.started_queries)));
   if (!summary.newer.empty())
     lines.push_back(fmt::format("These were set later in the new cluster, and stay as they are there: {}.",
                                 counts_text(summary.newer)));
@@ -117,12 +123,13 @@ Status report_users(Call& call, Cluster& to, Lines& lines) {
   const auto old = read_users(call.cluster());
   if (!old) return call.cluster().options().security.login ? Status(old.error()) : Ok{};
   const auto present = read_users(to);
+  const auto for_commands = TAKE(command_topics(call.cluster()));
   std::string where = " --brokers " + migrating::shell_word(call.words.at(0));
   if (call.has("new-kafka-config")) where += " --kafka-config " + migrating::shell_word(call.text("new-kafka-config"));
   Lines commands;
   for (const auto& [name, user] : *old) {
     if (present && present->contains(name)) continue;
-    const migrating::RecreatedUser recreated = migrating::recreate_user(name, user);
+    const migrating::RecreatedUser recreated = migrating::recreate_user(name, user, for_commands);
     for (const std::string& command : recreated.commands) commands.push_back(fmt::format("  {}{}", command, where));
     if (recreated.other_rights > 0)
       commands.push_back(fmt::format("  # No role explains {}: edgelog user describe {}",

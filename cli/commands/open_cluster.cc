@@ -5,7 +5,9 @@
 #include <algorithm>
 
 #include "ops/kafka/brokers.h"
+#include "ops/kafka/trail.h"
 #include "ops/kafka/users.h"
+#include "ops/model/format.h"
 
 namespace edgelog::ops::cli {
 namespace {
@@ -22,7 +24,10 @@ Result<bool> may_be_open(Cluster& cluster) {
     }
     return value.error();
   }));
-  return value ? *value != "false" : value.error().code != Code::unsupported;
+  if (value) return *value != "false";
+  if (value.error().code == Code::unsupported) return false;
+  const auto is_our_broker = brokers_protect_trail(cluster);  // It has no such setting, and tells no planner so.
+  return !is_our_broker || !*is_our_broker;
 }
 
 bool covers_resource(const Right& wide, const Right& right) {
@@ -37,11 +42,10 @@ bool is_edgelogs_own(const Right& right) {
 
 }  // namespace
 
-Status confirm_first_acls(Call& call, const Rights& wanted) {
-  if (call.has("yes")) return Ok{};
-  const auto is_open = TAKE(may_be_open(call.cluster()));
-  if (!is_open) return Ok{};
-  const auto users = TAKE(read_users(call.cluster()));
+Result<std::string> risk_of_first_acls(Cluster& cluster, const Rights& wanted) {
+  const auto is_open = TAKE(may_be_open(cluster));
+  if (!is_open) return std::string();
+  const auto users = TAKE(read_users(cluster));
   Rights existing;
   for (const auto& [name, user] : users) existing.insert(user.rights.begin(), user.rights.end());
   std::set<std::string> closed;
@@ -49,12 +53,12 @@ Status confirm_first_acls(Call& call, const Rights& wanted) {
     if (!is_edgelogs_own(right) &&
         std::ranges::none_of(existing, [&](const Right& other) { return covers_resource(other, right); }))
       closed.insert(resource_text(right.resource) + ' ' + right.pattern());
-  if (closed.empty()) return Ok{};
-  return call.confirmed(
-      fmt::format("This cluster may have {}=true; its brokers do not show that value. These would get their first "
-                  "ACL, which then LOCKS OUT every application that has none for them: {}. Give those applications "
-                  "their ACLs first, or name only topics that they do not use.",
-                  open_setting, joined({closed.begin(), closed.end()})));
+  if (closed.empty()) return std::string();
+  return fmt::format(
+      "This cluster may have {}=true; its brokers do not show that value. These would get their first "
+      "ACL, which then LOCKS OUT every application that has none for them: {}. Give those applications "
+      "their ACLs first, or name only topics that they do not use.",
+      open_setting, joined({closed.begin(), closed.end()}));
 }
 
 }  // namespace edgelog::ops::cli

@@ -5,6 +5,7 @@
 #include <cstdlib>
 
 #include "cli/commands/consent.h"
+#include "cli/commands/login_change.h"
 #include "cli/commands/name_sheet.h"
 #include "cli/commands/site_flags.h"
 #include "cli/pipeline/apply.h"
@@ -39,25 +40,36 @@ Result<applying::Names> read_device_names(const std::string& path) {
   return names;
 }
 
-Status put_login(const Call& call, const Grant& grant) {
-  applying::Flags flags{{"replace", "true"}, {"no-password", "true"}};
-  const auto add = [&](const char* flag, const std::vector<std::string>& values) {
-    for (const std::string& value : values) flags.emplace(flag, value);
-  };
-  add("role", grant.roles);
-  add("topics", grant.topics);
-  add("outputs", grant.outputs);
-  add("groups", grant.groups);
-  add("transactional-ids", grant.transactional_ids);
-  add("sites", grant.sites);
-  return run_nested(call, {"user", "add", grant.user}, flags);
+Status say(const Call& call, const std::string& kind, const std::string& sentence) {
+  if (call.has("json"))
+    return print_json([&](Document& out) {
+      out.put("kind", kind);
+      out.put("message", sentence);
+    });
+  print_line(printable(sentence));
+  return Ok{};
+}
+
+Status put_login(Call& call, const applying::LoginRequest& request) {
+  TRY(call.cluster().refresh());
+  auto effects = TAKE(plan_login(call.cluster(), request));
+  TRY(carry_out_login(call.cluster(), effects, ""));
+  TRY(say(call, "applied", outcome_text(effects)));
+  return await_login(call.cluster(), effects);
+}
+
+Status drop_login(Call& call, const std::string& name) {
+  const auto user = TAKE(read_user(call.cluster(), name));
+  TRY(remove_login(call.cluster(), name, user));
+  return say(call, "applied", "Removed user " + name);
 }
 
 applying::Hooks hooks_of(Call& call) {
   return {
       read_device_names,
-      [&call](const Grant& grant) { return put_login(call, grant); },
-      [&call](const std::string& name) { return run_nested(call, {"user", "remove", name}, {{"yes", "true"}}); },
+      [&call](const applying::LoginRequest& request) { return plan_login(call.cluster(), request); },
+      [&call](const applying::LoginRequest& request) { return put_login(call, request); },
+      [&call](const std::string& name) { return drop_login(call, name); },
       [&call](std::vector<std::string> words, const applying::Flags& flags) {
         return run_nested(call, std::move(words), flags);
       },
@@ -79,16 +91,6 @@ Result<enrol::Key> authority_of(const Call& call) {
   if (!key) key = pipeline::read_authority(call.text("root") + enrol::workers_ca_file);
   if (key) return key;
   return Error{Code::io, "run this with sudo, on a server that `edgelog setup` has prepared: " + key.error().what};
-}
-
-Status say(const Call& call, const std::string& kind, const std::string& sentence) {
-  if (call.has("json"))
-    return print_json([&](Document& out) {
-      out.put("kind", kind);
-      out.put("message", sentence);
-    });
-  print_line(printable(sentence));
-  return Ok{};
 }
 
 std::string_view kind_of_change(char mark) {

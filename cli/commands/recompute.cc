@@ -8,12 +8,12 @@
 #include <ctime>
 
 #include "cli/commands/consent.h"
-#include "cli/erase/queries.h"
 #include "cli/import/undo_rights.h"
 #include "common/config/quantity.h"
 #include "common/json/object.h"
+#include "erase/log/finder.h"
+#include "erase/run/queries.h"
 #include "ops/adapters/site_zones.h"
-#include "ops/erase/finder.h"
 #include "ops/kafka/follower.h"
 #include "ops/kafka/groups.h"
 #include "ops/kafka/recomputations.h"
@@ -30,11 +30,12 @@ constexpr std::size_t backdated_tables_max = 1'000;
 // What the checkpoints of a query say (docs/internals/formats.md, "Queries").
 struct RecomputedQuery {
   std::int64_t tasks = 1;
-  std::string zone = {};  // Empty: its windows have none.
+  std::string zone = {};  // Empty: its windows have none, or several.
 };
 
 // `grid` is such as "1d in Europe/Amsterdam" or "1h every 5m".
 std::string zone_of_grid(const std::string& grid) {
+  if (grid.contains(',')) return "";  // Each site has its own.
   if (const std::size_t at = grid.find(" in "); at != std::string::npos) return grid.substr(at + 4);
   return grid.ends_with('d') || grid.ends_with('w') || grid.ends_with("mo") ? "UTC" : "";
 }
@@ -99,6 +100,8 @@ class RecomputeCommand {
     const auto goes_on = TAKE(consequences_of(preview).agreed(call_, name_));
     if (!goes_on) return Ok{};
     request_.seal = preview.seal;
+    call_.concerned = fmt::format("{} {}", plural(preview.changed + preview.added + preview.retracted, "result"),
+                                  windows_text(preview.windows));
     TRY(ask("to accept the request"));
     TRY(await_readers(lakes));
     return report(preview);

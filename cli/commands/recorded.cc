@@ -15,7 +15,7 @@ namespace edgelog::ops::cli {
 namespace {
 
 // What a command's words are. The names of devices and files are left out, since they may be people's.
-enum class RecordedWords : std::uint8_t { left_out, site, keys, topics, group };
+enum class RecordedWords : std::uint8_t { left_out, site, keys, topics, group, query };
 
 struct RecordedCommand {
   std::string_view name;
@@ -46,6 +46,7 @@ constexpr RecordedCommand recorded_commands[] = {{"agent invite", "invite", Reco
                                                  {"agent replace-ca", "replace-ca", RecordedWords::left_out},
                                                  {"group seek", "seek", RecordedWords::group},
                                                  {"apply", "order", RecordedWords::left_out},
+                                                 {"recompute", "recompute", RecordedWords::query},
                                                  {"erase", "erase", RecordedWords::topics}};
 
 const RecordedCommand* find_recorded(const Command& command) {
@@ -83,6 +84,7 @@ std::vector<audit::Entry> entries_of_call(const RecordedCommand& kind, Call& cal
   if (kind.name == "import") std::tie(entry.site, entry.topic) = std::pair(call.text("site"), call.text("topic"));
   if (kind.words == RecordedWords::site || kind.words == RecordedWords::keys) name_sites(kind, call, entry);
   if (kind.words == RecordedWords::group) entry.detail = "group " + joined(call.words);
+  if (kind.words == RecordedWords::query) entry.detail = "query " + joined(call.words);
   if (kind.words != RecordedWords::topics) return {entry};
   std::vector<audit::Entry> entries;
   for (const std::string& word : call.words)

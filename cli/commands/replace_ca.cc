@@ -124,7 +124,7 @@ Result<std::map<std::string, std::string>> orders_to_sign(Cluster& cluster, cons
       documents.emplace(record.key(), *document);
     return true;
   };
-  TRY(TopicFollower(cluster, fleet::sites_topic).read_on(visit));
+  TRY(Follower(cluster, std::string(fleet::sites_topic)).read_on(visit));
   return documents;
 }
 

@@ -4,10 +4,10 @@
 #include "cli/backup/saved_topic.h"
 #include "cli/commands/consent.h"
 #include "cli/commands/recovery.h"
-#include "cli/erase/logs.h"
 #include "cli/lake/kept_topics.h"
 #include "cli/lake/requests.h"
 #include "common/uplink/names.h"
+#include "erase/run/logs.h"
 #include "ops/kafka/deleted.h"
 #include "ops/model/losses.h"
 

@@ -4,9 +4,11 @@
 
 #include <algorithm>
 
+#include "cli/commands/revoked.h"
 #include "cli/import/undo_rights.h"
 #include "ops/kafka/command_rights.h"
 #include "ops/kafka/declarations.h"
+#include "ops/kafka/trail.h"
 #include "ops/kafka/write_denials.h"
 
 namespace edgelog::ops::cli {
@@ -25,23 +27,19 @@ Result<std::map<std::string, User>> controlled_users(Cluster& cluster) {
   return is_controlled ? read_users(cluster) : std::map<std::string, User>();
 }
 
-Result<bool> is_output_of_query(Cluster& cluster, const Rights& rights, const std::string& topic) {
-  if (!runs_queries(rights)) return false;
-  const auto outputs = TAKE(outputs_of_queries(cluster));
-  return outputs.contains(topic);
-}
-
-Status shut_out_of_commands(Call& call, const std::string& topic, const Rights& after, UserChange& change) {
-  const auto is_needed = TAKE(is_output_of_query(call.cluster(), after, topic));
+Status shut_out_of_commands(Cluster& cluster, const std::string& topic, const Rights& after,
+                            applying::LoginEffects& effects) {
+  UserChange& change = effects.change;
+  const auto is_needed = TAKE(effects.request.names_outputs ? false : runs_job_that_writes(cluster, after, topic));
   if (is_needed) {
     if (change.removed.erase(command_right(topic)) == 0) change.added.insert(command_right(topic));
     return Ok{};
   }
   if (writes_by_wildcard(change.before.rights, topic) && !is_login_of_program(after))
-    TRY(
-        call.confirmed(fmt::format("{0} can then no longer send commands to {1}, which it reaches only by a wildcard. "
-                                   "If it must, add {1} to its topics by name.",
-                                   call.words[0], topic)));
+    effects.risks.push_back(
+        fmt::format("{0} can then no longer send commands to {1}, which it reaches only by a wildcard. "
+                    "If it must, add {1} to its topics by name.",
+                    effects.request.name, topic));
   change.added.insert(command_denial(topic));
   return Ok{};
 }
@@ -51,6 +49,16 @@ bool writes_any_topic(const Rights& rights) {
     return right.resource == Resource::topic &&
            (right.operation == Operation::write || (right.allowed && right.operation == Operation::all));
   });
+}
+
+bool reaches_table_versions_by_accident(const Rights& rights) {
+  bool reaches = false;
+  for (const Right& right : rights) {
+    if (right.allowed && right.resource == Resource::topic && right.name.starts_with(tables_topic_prefix)) return false;
+    for (const Operation operation : {Operation::read, Operation::write})
+      reaches |= allows_on_topic(right, operation, tables_topic_prefix);
+  }
+  return reaches && !is_administrator(rights) && !runs_queries(rights);
 }
 
 }  // namespace
@@ -67,18 +75,29 @@ void protect_own_topics(const Rights& wanted, const Rights& after, UserChange& c
   }
 }
 
-Status protect_command_topics(Call& call, const Rights& wanted, const Rights& after, UserChange& change) {
+Status protect_command_topics(Cluster& cluster, const Rights& after, applying::LoginEffects& effects) {
+  const Rights& wanted = effects.request.rights;
+  UserChange& change = effects.change;
   if (!writes_any_topic(after)) return Ok{};
-  const auto topics = TAKE(command_topics(call.cluster()));
+  const auto topics = TAKE(command_topics(cluster));
   for (const std::string& topic : topics) {
     if (!after.contains(command_denial(topic))) {
       if (reaches_by_wildcard(wanted, topic) && reaches_by_wildcard(after, topic))
-        TRY(shut_out_of_commands(call, topic, after, change));
+        TRY(shut_out_of_commands(cluster, topic, after, effects));
     } else if (is_administrator(wanted) || wanted.contains(command_right(topic)) ||
                (reaches_by_wildcard(change.before.rights, topic) && !reaches_by_wildcard(after, topic))) {
       change.removed.insert(command_denial(topic));
     }
   }
+  return Ok{};
+}
+
+Status protect_table_versions(Cluster& cluster, const Rights& after, UserChange& change) {
+  const Right denial = table_versions_denial();
+  const bool is_needed = reaches_table_versions_by_accident(after);
+  if (is_needed == after.contains(denial)) return Ok{};
+  if (is_needed && TAKE(brokers_protect_trail(cluster))) return Ok{};  // Ours keep that rule by themselves.
+  (is_needed ? change.added : change.removed).insert(denial);
   return Ok{};
 }
 
@@ -92,14 +111,14 @@ Result<WildcardWriters> WildcardWriters::shutting_out(Cluster& cluster, const st
       return Error{Code::invalid, fmt::format("every user could send commands to {}, by a wildcard of the user *. Give "
                                               "that user its topics by name: `edgelog user add '*' --replace`",
                                               topic)};
-    const auto is_needed = TAKE(is_output_of_query(cluster, user.rights, topic));
+    const auto is_needed = TAKE(runs_job_that_writes(cluster, user.rights, topic));
     all.changes_[name] = {.before = user, .added = {is_needed ? command_right(topic) : command_denial(topic)}};
     if (is_needed) named.push_back(name);
     if (!is_login_of_program(user.rights)) denied.push_back(name);
   }
   if (!named.empty())
     all.sentences_.push_back(
-        fmt::format("A query writes {}, so these logins keep that right: {}.", topic, joined(named)));
+        fmt::format("A query or a source writes {}, so these logins keep that right: {}.", topic, joined(named)));
   all.may_stop_a_service_ = !denied.empty();
   if (!denied.empty())
     all.sentences_.push_back(
@@ -131,6 +150,7 @@ Status WildcardWriters::carry_out(Cluster& cluster) const {
       return std::ranges::all_of(change.added, has) && std::ranges::none_of(change.removed, has);
     }));
   }
+  if (!changes_.empty()) record_revocations(cluster);
   return Ok{};
 }
 

@@ -1,6 +1,7 @@
 #pragma once
 // Decides which logins get the Deny rules of ops/kafka/write_denials.h and ops/kafka/command_rights.h.
 #include "cli/commands/call.h"
+#include "cli/pipeline/login_request.h"
 #include "ops/kafka/users.h"
 
 namespace edgelog::ops::cli {
@@ -8,9 +9,11 @@ namespace edgelog::ops::cli {
 // Adds a rule if `wanted` has a wildcard that would write its topic. Removes it if `wanted` names the topic, or if no
 // such wildcard is left. `after` has all rights that the login will have.
 void protect_own_topics(const Rights& wanted, const Rights& after, UserChange& change);
-// The same for the topics for commands. A login of queries keeps those that a running query writes, by their names.
-// It asks before any other login that may be sending commands loses the right.
-Status protect_command_topics(Call& call, const Rights& wanted, const Rights& after, UserChange& change);
+// The same for the topics for commands. A worker's login keeps those that its queries or sources write, by name.
+// It is a risk if any other login that may be sending commands loses the right.
+Status protect_command_topics(Cluster& cluster, const Rights& after, applying::LoginEffects& effects);
+// The same for the past of lookup tables, which on Apache Kafka a wildcard could read and write.
+Status protect_table_versions(Cluster& cluster, const Rights& after, UserChange& change);
 
 // What happens to the logins that reach one topic by a wildcard, when it begins or ceases to be for commands.
 class WildcardWriters {

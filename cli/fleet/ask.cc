@@ -37,7 +37,7 @@ Status send_questions(const Asker& asker, std::vector<fleet::Question>& question
 }  // namespace
 
 Result<std::map<std::string, fleet::Answer>> Asker::ask_all(std::vector<fleet::Question> questions) const {
-  TopicFollower follower(cluster, fleet::questions_topic);
+  Follower follower(cluster, std::string(fleet::questions_topic));
   TRY(follower.skip_to_end());
   std::map<std::string, fleet::Answer> answers;
   std::set<std::int64_t> numbers;

@@ -1,6 +1,7 @@
 #include "cli/fleet/signer.h"
 
 #include <fmt/core.h>
+#include <pwd.h>
 #include <sys/mman.h>
 #include <unistd.h>
 
@@ -64,6 +65,7 @@ Result<std::vector<std::string>> Signer::sign(const std::vector<std::string>& do
 std::string author_name() {
   const char* user = std::getenv("SUDO_USER");
   if (user == nullptr) user = std::getenv("USER");
+  if (const passwd* const own = user == nullptr ? ::getpwuid(::getuid()) : nullptr) user = own->pw_name;
   std::array<char, 256> host{};
   ::gethostname(host.data(), host.size() - 1);
   const std::string name = fmt::format("{}@{}", user != nullptr ? user : std::to_string(::getuid()), host.data());

@@ -6,7 +6,6 @@
 #include "common/fleet/order.h"
 #include "common/fleet/suspended_upgrade.h"
 #include "ops/adapters/terminal.h"
-#include "ops/kafka/topics.h"
 #include "ops/model/format.h"
 
 namespace edgelog::ops::cli {
@@ -30,29 +29,9 @@ std::optional<SentUpgrade> sent_upgrade(std::string_view signed_text) {
 
 }  // namespace
 
-Result<std::int64_t> TopicFollower::offset_at(std::int64_t time) {
-  const auto offsets = TAKE(offsets_at(cluster_, topic_, time));
-  if (offsets.size() != 1) return Error{Code::io, topic_ + " must have one partition"};
-  return offsets.front();
-}
-
-Status TopicFollower::skip_to_end() {
-  const auto end = TAKE(offset_at(at_end));
-  next_ = end;
-  return Ok{};
-}
-
-Status TopicFollower::read_on(const Reader::Visit& visit) {
-  const auto end = TAKE(offset_at(at_end));
-  const auto first = TAKE(next_ < 0 ? offset_at(at_start) : Result<std::int64_t>(next_));
-  for (Range range{PartitionIndex{0}, next_ = first, end}; range.size() > 0; next_ = range.from)
-    TRY(cluster_.retrying([&] { return reader_.read_some(topic_, range, visit); }));
-  return Ok{};
-}
-
 SiteLog::SiteLog(Cluster& cluster)
     : cluster_(cluster),
-      follower_(cluster, fleet::sites_topic),
+      follower_(cluster, std::string(fleet::sites_topic)),
       survey_(cluster, {.fleet = true, .losses = false}, show_reading) {}
 
 Status SiteLog::read_on() {
@@ -61,10 +40,15 @@ Status SiteLog::read_on() {
                  fmt::format("there is no topic {}, or this login may not see it; a gateway creates it "
                              "when the first agent of 0.4 or later connects",
                              fleet::sites_topic)};
-  return follower_.read_on([this](const EventView& record) {
+  const Reader::Visit take = [this](const EventView& record) {
     add(record);
     return true;
-  });
+  };
+  Status read = follower_.read_on(take);
+  if (read || read.error().code != Code::corrupt) return read;
+  sites_.clear();
+  downloads_.clear();
+  return follower_.read_on(take);
 }
 
 void SiteLog::add(const EventView& record) {

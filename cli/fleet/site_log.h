@@ -7,26 +7,10 @@
 
 #include "common/fleet/records.h"
 #include "common/fleet/stored_download.h"
-#include "ops/kafka/reader.h"
+#include "ops/kafka/follower.h"
 #include "ops/kafka/survey.h"
 
 namespace edgelog::ops::cli {
-
-// Reads a topic with one partition, each time from where it stopped.
-class TopicFollower {
- public:
-  TopicFollower(Cluster& cluster, std::string_view topic) : cluster_(cluster), topic_(topic), reader_(cluster) {}
-  Status skip_to_end();
-  Status read_on(const Reader::Visit& visit);
-
- private:
-  Result<std::int64_t> offset_at(std::int64_t time);
-
-  Cluster& cluster_;
-  const std::string topic_;
-  Reader reader_;
-  std::int64_t next_ = -1;
-};
 
 struct SentOrder {
   std::int64_t serial = 0;
@@ -74,7 +58,7 @@ class SiteLog {
   void add(const EventView& record);
 
   Cluster& cluster_;
-  TopicFollower follower_;
+  Follower follower_;
   Survey survey_;
   std::map<std::string, KnownSite> sites_;
   std::map<std::string, fleet::StoredDownload> downloads_;

@@ -1,7 +1,7 @@
 #pragma once
 // Counts the events of a file that the lake would drop, by the lake's own rules for erasures.
 #include "cli/import/file/event_file.h"
-#include "lake/rows/eraser.h"
+#include "erase/match/eraser.h"
 #include "lake/rows/fixed_columns.h"
 #include "lake/rows/row_maker.h"
 

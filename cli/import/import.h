@@ -16,7 +16,7 @@ struct ImportOptions {
   std::string overlap;  // skip, add or empty
   bool again = false;
   bool makes_total = false;                  // Its meters count towards the building's total.
-  bool anyway = false;                       // It does not stop for repeated, unusable or erased rows.
+  bool anyway = false;                       // It does not stop for rows that repeat, are unusable, or would be lost.
   bool beside = false;                       // They count beside the meters that the total has.
   std::vector<std::string> takes_over = {};  // Or they measure the same as these.
 };

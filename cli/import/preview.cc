@@ -148,19 +148,14 @@ std::vector<std::string> describe_target(const Target& target, const std::string
   if (!target.lakes.empty())
     lines.push_back(fmt::format("The lake {} keeps the events of {}.", joined(target.lakes), topic));
   else if (!target.exists)
-    lines.push_back(fmt::format(
-        "The topic {} will be created with the broker's default retention, which is usually 7 days from the import.",
-        topic));
+    lines.push_back(
+        fmt::format("The topic {} will be created. With --yes, it keeps all events without a limit in time.", topic));
   else if (target.retention_ms >= 0 && target.retention_ms < century_ms)
     lines.push_back(fmt::format("Retention deletes these events {} after their import, from {} on.",
                                 duration_text(target.retention_ms),
                                 local_time_text(now_ms + target.retention_ms).substr(0, 16)));
-  if (lines.empty())
-    lines.push_back(fmt::format("The topic {} keeps these events without a limit in time.", topic));
-  else if (target.lakes.empty())
-    lines.push_back(fmt::format(
-        "To keep them, let a lake or a sink copy the topic, or run: edgelog topic set {} --retention unlimited",
-        topic));
+  if (lines.empty()) lines.push_back(fmt::format("The topic {} keeps these events without a limit in time.", topic));
+  if (!target.sinks.empty()) lines.push_back(fmt::format("These sinks keep them: {}.", first_of(target.sinks, 10)));
   if (target.retention_bytes >= 0)
     lines.push_back(
         fmt::format("A partition keeps only {}, so the import may push out live events and its own; `edgelog topic set "

@@ -24,7 +24,7 @@ ImportRecord record_in(const std::string& id, const Object& told) {
                       .topic = told.text("topic"),
                       .topic_id = told.text("topic_id"),
                       .partition = PartitionIndex{static_cast<std::int32_t>(told.count("partition"))},
-                      .offset = told.count("offset"),
+                      .offset = told.is_true("lost") ? 0 : told.count("offset"),
                       .round = told.count("round"),
                       .events = told.count("events"),
                       .readings = told.text("readings"),
@@ -33,6 +33,7 @@ ImportRecord record_in(const std::string& id, const Object& told) {
                       .meters = std::string(told.value("meters").raw),
                       .thermometers = std::string(told.value("thermometers").raw),
                       .makes_total = told.is_true("total"),
+                      .lost = told.is_true("lost"),
                       .total_ms = told.count("total_ms"),
                       .is_decided = told.is_true("decided"),
                       .replaces = replaced_meters_in(told)};
@@ -123,6 +124,15 @@ ImportRecord record_for(const std::string& site, const std::string& topic, const
       record.last_intervals[device_hash(name)] = {intervals.end_of(device.period.last_ms), intervals.last_hash()};
   }
   return record;
+}
+
+Status check_repeats_no_lost_import(const ImportRecord& record, const Imports& all) {
+  for (const auto& [id, other] : all.records)
+    if (other.lost && !other.undone && (id == record.id || share_a_period(record, other)))
+      return Error{Code::exists, fmt::format("a restore has taken the import {0} from the log, but lakes and sinks may "
+                                             "still have its rows; first run `edgelog import --undo {0}`",
+                                             id)};
+  return Ok{};
 }
 
 Result<Imports> read_imports(Cluster& cluster) {

@@ -33,6 +33,7 @@ struct ImportRecord {
   std::string meters = {};        // a JSON array for the console; empty for those of 0.7
   std::string thermometers = {};  // likewise; empty if it has none
   bool makes_total = false, undone = false;
+  bool lost = false;                                          // A restore has taken its events from the log.
   std::map<std::uint32_t, LastInterval> last_intervals = {};  // by device_hash(), of devices with the use of intervals
   // As in ImportSummary.
   std::int64_t total_ms = unknown;
@@ -57,6 +58,9 @@ std::int64_t longest_common_ms(const std::vector<const ImportRecord*>& imports, 
 std::uint32_t device_hash(std::string_view device);
 // The same events for the same site and topic have the same id.
 ImportRecord record_for(const std::string& site, const std::string& topic, const Findings& findings);
+
+// Lakes and sinks may still have the rows of a lost import, so they would count its events twice.
+Status check_repeats_no_lost_import(const ImportRecord& record, const Imports& all);
 
 Result<Imports> read_imports(Cluster& cluster);
 std::string record_value(const ImportRecord& record);

@@ -114,6 +114,12 @@ std::string next_replacement_id(const std::string& id) {
   return fmt::format("{:016x}", uplink::sha256_prefix("replacing " + id));
 }
 
+// After a restore, only a lake may have its events. Readers then show them, but queries do not count them.
+bool is_finished_in_log(const Imports& imports, const std::string& id) {
+  const auto record = imports.records.find(id);
+  return record != imports.records.end() && record->second.events >= 0;
+}
+
 std::string numbers_text(const PastFigures& figures, const std::string& field) {
   const auto found = figures.numbers.find(field);
   if (found == figures.numbers.end()) return "no numbers";
@@ -156,7 +162,7 @@ Result<ReplacementPlan> plan_replacement(Cluster& cluster, const ReplacedEvents&
     add_to_figures(plan.in_file, event, reader);
     return Ok{};
   }));
-  if (last != nullptr && !imports.records.contains(plan.id)) {
+  if (last != nullptr && is_finished_in_log(imports, last->replaced->import) && !imports.records.contains(plan.id)) {
     auto past = TAKE(read_stored_past(cluster, events, last->replaced->import));
     if (past.own.events == plan.in_file.events && past.others.arrivals.last_ms <= last->made.value())
       return ReplacementPlan{last->replaced->import, last->made, std::move(plan.in_file), std::move(past.others)};

@@ -44,12 +44,13 @@ Result<std::shared_ptr<bucket::Bucket>> open_store(const bucket::Settings& setti
   return bucket::with_retries(store);
 }
 
-Result<Matches> search_table(bucket::Bucket& store, const lake::Request& request, const VisitMatch& visit) {
+Result<Matches> search_table(bucket::Bucket& store, const lake::Erasure& erasure, const VisitMatch& visit) {
+  const lake::Request& request = erasure.request;
   const auto loaded = TAKE(lake::load_table_files({&store, lake::topic_prefix(request.topic)}));
   const std::optional<lake::TableFiles>& table = loaded;
   if (!table) return Error{Code::not_found, fmt::format("{} has no table {}", store.url(), request.topic)};
   const lake::Columns& columns = table->metadata.columns;
-  lake::Eraser eraser({{request, {.all_rows = true}}});
+  lake::Eraser eraser({erasure});
   Matches matches;
   for (const lake::Column& column : columns)
     matches.fields.insert({text::lower_case(column.name), text::lower_case(column.field)});

@@ -7,7 +7,7 @@
 #include <vector>
 
 #include "common/csv/writer.h"
-#include "lake/rows/eraser.h"
+#include "erase/match/eraser.h"
 #include "lake/settings/settings.h"
 
 namespace edgelog::ops::cli {
@@ -28,7 +28,7 @@ struct Matches {
 
 // Reads the newest version of the request's table, and calls `visit` for each row that matches at least loosely.
 using VisitMatch = std::function<Status(const lake::Columns&, const lake::Rows&, std::size_t row, lake::Eraser::Match)>;
-Result<Matches> search_table(bucket::Bucket& store, const lake::Request& request, const VisitMatch& visit);
+Result<Matches> search_table(bucket::Bucket& store, const lake::Erasure& erasure, const VisitMatch& visit);
 
 // The time, the key and the fields of a row, cut to one line.
 std::string row_text(const lake::Columns& columns, const lake::Rows& rows, std::size_t row);

@@ -4,7 +4,7 @@
 
 #include <numeric>
 
-#include "lake/requests/request.h"
+#include "erase/request/request.h"
 #include "ops/adapters/terminal.h"
 #include "ops/kafka/groups.h"
 #include "ops/kafka/topics.h"

@@ -43,32 +43,29 @@ void add_offer_rights(UserChange& change) {
   }
 }
 
-Result<std::vector<std::string>> give_offer_rights(Cluster& cluster, const std::map<std::string, User>& users) {
-  std::vector<std::string> changed;
+std::map<std::string, UserChange> missing_offer_rights(const std::map<std::string, User>& users) {
+  std::map<std::string, UserChange> changes;
   for (const auto& [name, user] : users) {
     UserChange change{.before = user};
     add_offer_rights(change);
     change.removed.clear();  // A Deny on another user may be the operator's.
-    if (change.added.empty()) continue;
-    TRY(change_user(cluster, name, change));
-    changed.push_back(name);
+    if (!change.added.empty()) changes[name] = std::move(change);
   }
-  return changed;
+  return changes;
 }
 
 }  // namespace
 
-// A Deny for the user `*` would also stop the lakes.
-Result<std::vector<std::string>> protect_offers(Cluster& cluster, const std::string& name, const Rights& wanted,
-                                                UserChange& change) {
+Result<std::map<std::string, UserChange>> protect_offers(Cluster& cluster, const std::string& name,
+                                                         const Rights& wanted, UserChange& change) {
   const auto is_our_broker = brokers_protect_trail(cluster);
-  if (name == "*" || (is_our_broker && *is_our_broker)) return std::vector<std::string>();
+  if (is_our_broker && *is_our_broker) return std::map<std::string, UserChange>();
   auto others = TAKE(read_users(cluster));
   others.erase(name);
-  others.erase("*");
+  others.erase("*");  // A Deny for everybody would also stop the lakes.
   const auto is_lake = [](const auto& user) { return announces_lake(user.second.rights); };
   if (announces_lake(wanted) || std::ranges::any_of(others, is_lake)) add_offer_rights(change);
-  return announces_lake(wanted) ? give_offer_rights(cluster, others) : std::vector<std::string>();
+  return announces_lake(wanted) ? missing_offer_rights(others) : std::map<std::string, UserChange>();
 }
 
 }  // namespace edgelog::ops::cli

@@ -5,9 +5,9 @@
 
 namespace edgelog::ops::cli {
 
-// Adds those ACLs to the change, once some user has the role `lake`. A change that gives that role also gives all
-// other users theirs, at once, and returns their names. `wanted` are the rights that the command asks for.
-Result<std::vector<std::string>> protect_offers(Cluster& cluster, const std::string& name, const Rights& wanted,
-                                                UserChange& change);
+// Adds those ACLs to the change, once some user has the role `lake`. For a change that gives that role, it returns
+// what all other users lack. `wanted` are the rights that the command asks for.
+Result<std::map<std::string, UserChange>> protect_offers(Cluster& cluster, const std::string& name,
+                                                         const Rights& wanted, UserChange& change);
 
 }  // namespace edgelog::ops::cli

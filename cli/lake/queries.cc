@@ -56,8 +56,8 @@ Result<std::vector<QueryLink>> read_query_links(Cluster& cluster, const std::vec
         if (std::ranges::count(link.from, topic) == 0) link.from.push_back(topic);
         link.to = stored->text("to");
         link.carried = text::split(text::lower_case(stored->text("carried")), ',');
-        link.span = {std::clamp<std::int64_t>(stored->integer("back"), 0, lake::span_ms_max),
-                     window_ms_of(stored->text("windows"))};
+        link.grid = stored->text("windows");
+        link.span = {std::clamp<std::int64_t>(stored->integer("back"), 0, lake::span_ms_max), window_ms_of(link.grid)};
       }
     if (!link.to.empty()) links.push_back(std::move(link));
   }

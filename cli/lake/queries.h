@@ -4,7 +4,7 @@
 #include <string>
 #include <vector>
 
-#include "lake/requests/request.h"
+#include "erase/request/request.h"
 #include "ops/kafka/cluster.h"
 #include "ops/model/log.h"
 
@@ -18,6 +18,7 @@ struct QueryLink {
   std::string to = {};
   lake::ResultSpan span = {};
   std::vector<std::string> carried = {};  // Its result columns that come from a table or previous(). * may be any.
+  std::string grid = {};                  // Its windows, or "none".
 };
 
 // It leaves out a query that has not yet stored an offset, or last ran before 0.5.

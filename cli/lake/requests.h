@@ -4,7 +4,7 @@
 #include <string>
 #include <vector>
 
-#include "lake/requests/request.h"
+#include "erase/request/request.h"
 #include "ops/kafka/cluster.h"
 #include "ops/kafka/deleted.h"
 

@@ -5,7 +5,8 @@
 #include <algorithm>
 #include <array>
 
-#include "cli/erase/rights.h"
+#include "erase/run/rights.h"
+#include "ops/kafka/command_rights.h"
 #include "ops/kafka/write_denials.h"
 
 namespace edgelog::ops::migrating {
@@ -15,6 +16,15 @@ using Patterns = std::vector<std::string>;
 
 bool is_on_own_topic(const Right& right) {
   return right.resource == Resource::topic && right.name.starts_with("edgelog.");
+}
+
+// A right that names a topic for commands comes without those that a wildcard gives there already.
+bool holds_right(const Rights& rights, const Right& wanted) {
+  const auto covers = [&](const Right& held) {
+    return held.host == wanted.host && allows_on_topic(held, wanted.operation, wanted.name);
+  };
+  const bool is_on_one_topic = wanted.allowed && wanted.resource == Resource::topic && !wanted.prefixed;
+  return rights.contains(wanted) || (is_on_one_topic && std::ranges::any_of(rights, covers));
 }
 
 // Of the users' own topics, or of groups or transactional ids.
@@ -82,17 +92,19 @@ std::string command_of(const Grant& grant, bool has_password) {
 }  // namespace
 
 // A login of an earlier version lacks some rights on edgelog's own topics, and a viewer of 0.5 those that name sites.
-RecreatedUser recreate_user(const std::string& name, const User& user) {
+RecreatedUser recreate_user(const std::string& name, const User& user, const std::set<std::string>& command_topics) {
   RecreatedUser recreated;
   Rights rest = user.rights;
   for (const Grant& grant : possible_grants(name, user.rights)) {
     const auto given = rights_of(grant);
-    const auto is_due = [&](const Right& right) { return is_on_own_topic(right) || user.rights.contains(right); };
+    const auto is_due = [&](const Right& right) { return is_on_own_topic(right) || holds_right(user.rights, right); };
     if (!given || (grant.sites.empty() && !std::ranges::all_of(*given, is_due))) continue;
     if (std::erase_if(rest, [&](const Right& right) { return given->contains(right); }) > 0)
       recreated.commands.push_back(command_of(grant, !user.mechanisms.empty()));
   }
-  // `user add` writes these by itself where they are needed.
+  // `user add` and `topic create --commands` write these by themselves where they are needed.
+  for (const std::string& topic : command_topics) rest.erase(command_denial(topic));
+  rest.erase(table_versions_denial());
   const auto is_implied = [](const Right& right) {
     const bool is_on_list = right.name == "edgelog.undone" || right.name == "edgelog.connect.lakes";
     return right == register_mark || is_trail_denial(right) || erasing::is_request_denial(right) ||

@@ -10,7 +10,8 @@ struct RecreatedUser {
 };
 
 // No command gives a right on users' topics or groups that the user lacks.
-RecreatedUser recreate_user(const std::string& name, const User& user);
+RecreatedUser recreate_user(const std::string& name, const User& user,
+                            const std::set<std::string>& command_topics = {});
 
 // The word as a shell needs it.
 std::string shell_word(std::string_view word);

@@ -3,9 +3,9 @@
 #include <algorithm>
 #include <array>
 
-#include "cli/erase/rights.h"
 #include "cli/import/undo_rights.h"
-#include "lake/requests/request.h"
+#include "erase/request/request.h"
+#include "erase/run/rights.h"
 #include "ops/adapters/terminal.h"
 #include "ops/kafka/compaction.h"
 #include "ops/kafka/follower.h"
@@ -27,6 +27,7 @@ struct SettingKind {
 // In the order of writing. The mark `serves` says that the register is whole, and its copy that there has been one.
 // docs/internals/formats.md has the records.
 constexpr std::array setting_kinds{
+    SettingKind{tables_topic_prefix, "", "lookup table record"},  // A pipeline's queries start once it is copied.
     SettingKind{devices_topic, "/rule/", "alarm rule"},
     SettingKind{devices_topic, "/set/", "device interval"},
     SettingKind{devices_topic, "/name/", "device name"},
@@ -55,12 +56,22 @@ constexpr std::array setting_kinds{
 
 using Settings = SettingsCopy::Settings;
 
-// It tells an earlier run's record from one that somebody has set in that cluster.
-constexpr std::string_view copy_header = "edgelog.migrated";
+bool is_of_kind(std::string_view topic, const SettingKind& kind) {
+  return kind.topic == tables_topic_prefix ? topic.starts_with(kind.topic) : topic == kind.topic;
+}
+
+std::vector<std::string> topics_of_kind(const Cluster& cluster, const SettingKind& kind) {
+  if (kind.topic != tables_topic_prefix) return {std::string(kind.topic)};
+  std::vector<std::string> names;
+  for (const Topic& topic : cluster.topics())
+    if (is_of_kind(topic.name, kind)) names.push_back(topic.name);
+  return names;
+}
 
 // A lake answers again in the other cluster. A place would hide whichever event of its time has its offset there.
 bool is_bound_to_log(std::string_view topic, std::string_view key) {
   if (topic == lake::erasures_topic) return lake::is_reply_key(key);
+  if (topic.starts_with(tables_topic_prefix)) return !key.contains(':');  // an answer to `edgelog recompute`
   return topic == undone_topic && key.starts_with(erased_places_prefix);
 }
 
@@ -76,12 +87,12 @@ Result<Settings> read_settings(Cluster& cluster, std::string_view topic) {
   Settings settings;
   const Reader::Visit take = [&](const EventView& record) {
     const auto* const kind = std::ranges::find_if(setting_kinds, [&](const SettingKind& one) {
-      return one.topic == topic && record.key().starts_with(one.key_prefix);
+      return is_of_kind(topic, one) && record.key().starts_with(one.key_prefix);
     });
     if (kind != setting_kinds.end() && !is_bound_to_log(topic, record.key()))
       settings[{kind - setting_kinds.begin(), std::string(record.key())}] = {
           record.time_ms, record.record.value ? std::optional(value_to_copy(topic, record)) : std::nullopt,
-          !record.header(copy_header).empty()};
+          !record.header(migrated_header).empty()};
     return true;
   };
   show_progress("Reading " + std::string(topic));
@@ -109,13 +120,19 @@ Settings changes_for(Settings old, const Settings& present, SettingsCopy::Summar
   return old;
 }
 
+Status ensure_settings_topic(Cluster& cluster, const std::string& topic) {
+  if (topic == workers_topic) return ensure_workers_topic(cluster);
+  if (!topic.starts_with(tables_topic_prefix)) return ensure_table(cluster, topic);
+  return ensure_table(cluster, topic, {{"max.compaction.lag.ms", "259200000"}});  // as a query makes it
+}
+
 Status write_settings(Cluster& cluster, const std::string& topic, const Settings& settings) {
   if (settings.empty()) return Ok{};
   if (topic == undone_topic) TRY(importing::grant_undone_rights(cluster));
   if (topic == lake::erasures_topic) TRY(erasing::prepare_logins(cluster));
-  TRY(topic == workers_topic ? ensure_workers_topic(cluster) : ensure_table(cluster, topic));
+  TRY(ensure_settings_topic(cluster, topic));
   Writer writer(cluster, topic);
-  const std::array headers{record::HeaderView{copy_header, as_bytes(std::string_view("1"))}};
+  const std::array headers{record::HeaderView{migrated_header, as_bytes(std::string_view("1"))}};
   for (const auto& [key, setting] : settings) {
     const auto value = setting.value ? std::optional(as_bytes(*setting.value)) : std::nullopt;
     TRY(writer.add_at(setting.time_ms, PartitionIndex{0}, as_bytes(key.second), value, headers));
@@ -125,15 +142,24 @@ Status write_settings(Cluster& cluster, const std::string& topic, const Settings
 
 }  // namespace
 
+// The versions of two runs of a query would overlap, and a window would join both.
+Status SettingsCopy::plan_topic(Cluster& from, Cluster& to, const std::string& topic) {
+  auto old = TAKE(read_settings(from, topic));
+  const auto present = TAKE(read_settings(to, topic));
+  if (TAKE(deletes_settings(to, topic))) summary_.uncompacted.push_back(topic);
+  const auto is_own = [](const auto& entry) { return !entry.second.is_copy; };
+  if (topic.starts_with(tables_topic_prefix) && std::ranges::any_of(present, is_own))
+    summary_.started_queries.push_back(topic.substr(tables_topic_prefix.size()));
+  else
+    changes_.emplace_back(topic, changes_for(std::move(old), present, summary_));
+  return Ok{};
+}
+
 Result<SettingsCopy> SettingsCopy::plan(Cluster& from, Cluster& to) {
   SettingsCopy copy;
   for (std::string_view last; const SettingKind& kind : setting_kinds) {
     if (std::exchange(last, kind.topic) == kind.topic) continue;
-    auto old = TAKE(read_settings(from, kind.topic));
-    const auto present = TAKE(read_settings(to, kind.topic));
-    const auto deletes = TAKE(deletes_settings(to, std::string(kind.topic)));
-    if (deletes) copy.summary_.uncompacted.emplace_back(kind.topic);
-    copy.changes_.emplace_back(kind.topic, changes_for(std::move(old), present, copy.summary_));
+    for (const std::string& topic : topics_of_kind(from, kind)) TRY(copy.plan_topic(from, to, topic));
   }
   for (Counts* counts : {&copy.summary_.copied, &copy.summary_.newer, &copy.summary_.replaced}) counts->erase("");
   return copy;

@@ -13,7 +13,8 @@ class SettingsCopy {
     std::int64_t removed = 0;
     Counts newer;     // These differ, and stay, because the new cluster's is later.
     Counts replaced;  // These were set in the new cluster itself, and yield to a later change in the old one.
-    std::vector<std::string> uncompacted;  // topics of the new cluster, which write() makes compacted first
+    std::vector<std::string> uncompacted;      // topics of the new cluster, which write() makes compacted first
+    std::vector<std::string> started_queries;  // They have versions of their own there, and get no others.
   };
   struct Setting {
     std::int64_t time_ms = 0;
@@ -30,6 +31,8 @@ class SettingsCopy {
   Status write(Cluster& to) const;
 
  private:
+  Status plan_topic(Cluster& from, Cluster& to, const std::string& topic);
+
   Summary summary_;
   std::vector<std::pair<std::string, Settings>> changes_;  // By topic, in the order of writing.
 };

@@ -9,9 +9,12 @@
 #include "cli/pipeline/layout.h"
 #include "cli/pipeline/programs.h"
 #include "common/io/files.h"
+#include "common/json/object.h"
 #include "common/text/lines.h"
+#include "common/text/strings.h"
 #include "ops/model/building.h"
 #include "streams/query/calendars.h"
+#include "streams/query/site_clocks.h"
 
 namespace edgelog::ops::applying {
 namespace {
@@ -104,17 +107,28 @@ Status add_connectors(const std::vector<std::string>& paths, Folder& folder) {
   return Ok{};
 }
 
+Result<std::string> ask_worker(const Folder& folder, const std::vector<std::string>& command) {
+  auto ended = TAKE(run_program(command, ""));
+  if (ended.code != 0) return wrong_folder(folder.path + ": correct the mistake above; nothing was changed");
+  return std::move(ended.output);
+}
+
+Status read_select_facts(Folder& folder) {
+  const auto printed = TAKE(ask_worker(folder, {"edgelog-streams", "chain", folder.path + "/queries"}));
+  for (const auto& [name, query] : folder.jobs.queries) folder.selects.try_emplace(name);
+  for (const std::string& line : text::split(printed, '\n'))
+    if (const auto facts = json::Object::parse(line))
+      folder.selects[facts->text("query")] = {facts->is_true("uses_previous"), facts->is_true("keeps_to_sites"),
+                                              facts->text("refusal_if_new")};
+  return Ok{};
+}
+
 // Only the workers' programs know all of SQL and of the connectors' keys.
-Status check_with_workers(const Folder& folder, const Layout& layout, const std::string& connections) {
-  std::vector<std::vector<std::string>> commands;
-  if (!folder.jobs.queries.empty()) commands.push_back({"edgelog-streams", "chain", folder.path + "/queries", ""});
-  if (folder.definition.files.contains(pipeline::connect_file))
-    for (const std::string& path : layout.connectors)
-      commands.push_back({"edgelog-connect", "check", fmt::format("{}/{}", folder.path, path), connections});
-  for (const std::vector<std::string>& command : commands) {
-    const auto ended = TAKE(run_program(command, ""));
-    if (ended.code != 0) return wrong_folder(folder.path + ": correct the mistake above; nothing was changed");
-  }
+Status check_with_workers(const Layout& layout, const std::string& connections, Folder& folder) {
+  if (!folder.jobs.queries.empty()) TRY(read_select_facts(folder));
+  if (!folder.definition.files.contains(pipeline::connect_file)) return Ok{};
+  for (const std::string& path : layout.connectors)
+    TRY(ask_worker(folder, {"edgelog-connect", "check", fmt::format("{}/{}", folder.path, path), connections}));
   return Ok{};
 }
 
@@ -162,17 +176,20 @@ bool Jobs::reads(const std::string& topic) const {
   return std::ranges::any_of(connectors, is_sink) || std::ranges::any_of(queries, is_reader);
 }
 
-// A query that reads another one's days takes their zone.
-Status Jobs::check_zone(const streams::Query& query, const std::set<std::string>& zones) const {
+// A query that reads another one's days takes their zone, if they have only one.
+Status check_zone(const Folder& folder, const streams::Query& query, const std::set<std::string>& zones) {
+  const auto follows_sites = [&](const streams::Query& each) {
+    return each.lacks_zone() && folder.selects.at(each.name).keeps_to_sites;
+  };
   const auto gives_days = [&](const auto& entry) {
     const streams::Query& writer = entry.second;
-    return query.has_days() && writer.has_days() && std::ranges::count(query.topics(), writer.to) > 0;
+    return query.has_days() && writer.has_days() && !follows_sites(writer) &&
+           std::ranges::contains(query.topics(), writer.to);
   };
-  if (!query.lacks_zone() || zones.size() < 2 || std::ranges::any_of(queries, gives_days)) return Ok{};
-  return wrong_folder(
-      fmt::format("{}: its {} need a time zone, and the sites have several ({}); add one, such as zone = \"{}\"",
-                  query.path, query.has_days() ? "windows (" + query.grid + ")" : "dates and times of day",
-                  fmt::join(zones, ", "), *zones.begin()));
+  if (!query.lacks_zone() || follows_sites(query) || zones.size() < 2 ||
+      std::ranges::any_of(folder.jobs.queries, gives_days))
+    return Ok{};
+  return wrong_folder(streams::lacks_common_zone(query, zones).what);
 }
 
 std::string text_of(const pipeline::ConnectorText& connector) {
@@ -212,7 +229,7 @@ Result<Folder> read_folder(const FolderOptions& options, const Hooks& hooks) {
   for (const auto& [name, entry] : folder.topics) folder.definition.topics.insert(name);
   TRY(check_definition_fits(folder));
   TRY(read_fleet(options, folder));
-  TRY(check_with_workers(folder, layout, options.connections));
+  TRY(check_with_workers(layout, options.connections, folder));
   return folder;
 }
 

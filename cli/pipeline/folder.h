@@ -19,6 +19,8 @@ inline constexpr const char *stated_folder = "folder", *stated_sites = "sites";
 inline constexpr const char *stated_topic = "topic ", *stated_retention = "retention ",
                             *stated_partitions = "partitions ";
 
+inline constexpr std::int64_t default_partitions = 3;  // as for the topics that a gateway creates
+
 struct TopicEntry {
   std::optional<std::int64_t> retention_ms, partitions;  // A retention of 0 is unlimited.
 };
@@ -38,14 +40,19 @@ struct Jobs {
   std::set<std::string> outputs() const;
   bool creates(const std::string& topic) const { return outputs().contains(topic); }
   bool reads(const std::string& topic) const;
-  // Fails if a worker would find no time zone for a new query's days. `zones` are those of the sites.
-  Status check_zone(const streams::Query& query, const std::set<std::string>& zones) const;
+};
+
+// What `edgelog-streams` has found in a query's SELECT.
+struct SelectFacts {
+  bool uses_previous = false, keeps_to_sites = false;
+  std::string refusal_if_new;  // Empty: a worker would start it.
 };
 
 struct Folder {
   std::string path;
   pipeline::Definition definition = {};  // without serial, author and what earlier versions had
   Jobs jobs = {};
+  std::map<std::string, SelectFacts> selects = {};  // of each query
   std::map<std::string, TopicEntry> topics = {};
   Logins logins = {};
   std::vector<DeviceRule> rules = {};
@@ -69,6 +76,8 @@ Status read_rules(const std::string& text, const std::string& path, Folder& fold
 
 // Its settings and its connection, as TOML.
 std::string text_of(const pipeline::ConnectorText& connector);
+// Fails if a worker would find no time zone for a new query of the folder. `zones` are those of the sites.
+Status check_zone(const Folder& folder, const streams::Query& query, const std::set<std::string>& zones);
 // Adds the time zone of a site with these labels, if it has one.
 void add_zone(const fleet::Labels& labels, std::set<std::string>& zones);
 

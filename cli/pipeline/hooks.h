@@ -6,6 +6,7 @@
 #include <vector>
 
 #include "cli/fleet/folder.h"
+#include "cli/pipeline/login_request.h"
 #include "ops/devices/names.h"
 #include "ops/devices/rules.h"
 #include "ops/kafka/roles.h"
@@ -23,8 +24,9 @@ using Names = std::map<std::string, NamedDevice>;  // by SITE/DEVICE
 
 struct Hooks {
   std::function<Result<Names>(const std::string& path)> read_names;
-  // Gives a user exactly these rights, and no password.
-  std::function<Status(const Grant&)> put_login;
+  std::function<Result<LoginEffects>(const LoginRequest&)> plan_login;
+  // It asks nothing, and sets no password.
+  std::function<Status(const LoginRequest&)> put_login;
   std::function<Status(const std::string& name)> remove_login;
   // Runs another command, such as {"topic", "set", "doors"}, with the same login.
   std::function<Status(std::vector<std::string> words, const Flags&)> run;

@@ -67,6 +67,8 @@ Result<Workers> read_workers(Cluster& cluster) {
   workers.services = announcements.outputs();
   for (Worker& worker : announcements.workers()) {
     const bool runs = !worker.stopped && now_ms - worker.heard_ms <= announcement_fresh_ms;
+    for (const Job& query : worker.queries)
+      if (!worker.pipeline) workers.other_outputs.insert(query.output);
     if (worker.pipeline)
       (runs ? workers.reachable : workers.absent).push_back(std::move(worker));
     else if (runs && worker.watched)

@@ -28,6 +28,7 @@ Result<AppliedDefinition> read_applied(const Installation& installation);
 struct Workers {
   std::vector<Worker> reachable, absent;  // Both follow the pipeline.
   std::vector<Worker> others;             // They run, are watched, and do not follow it.
+  std::set<std::string> other_outputs;    // of the queries of all workers that do not follow it
   ServiceOutputs services;                // that are declared
 };
 Result<Workers> read_workers(Cluster& cluster);

@@ -12,11 +12,6 @@
 namespace edgelog::ops::applying {
 namespace {
 
-Change* change_of_job(Plan& plan, const std::string& title) {
-  const auto found = std::ranges::find(plan.changes, title, &Change::text);
-  return found == plan.changes.end() ? nullptr : &*found;
-}
-
 bool has_route(const JobFlow* job, const Route& route) {
   return job != nullptr && std::ranges::contains(job->routes, route);
 }
@@ -176,6 +171,11 @@ void remember_former_jobs(const Cluster& cluster, const JobHistory& history, Pla
 }
 
 }  // namespace
+
+Change* change_of_job(Plan& plan, const std::string& title) {
+  const auto found = std::ranges::find(plan.changes, title, &Change::text);
+  return found == plan.changes.end() ? nullptr : &*found;
+}
 
 JobHistory history_of(const Jobs& after, const Jobs& before, const pipeline::Memory& memory, const Workers& workers) {
   JobHistory history{flows_of(after), flows_of(before), flows_of(memory.former_jobs)};

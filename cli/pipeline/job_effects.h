@@ -19,6 +19,14 @@ Status check_queries(const Planning& planning, const JobHistory& history, const 
 // For all that the workers would do without complaint. It also notes the former jobs in the plan's definition.
 Status add_job_effects(const Planning& planning, const JobHistory& history, Plan& plan);
 
+// For topics on which a worker would not run a query, with the settings that they have after this plan.
+Status check_topics_of_queries(const Planning& planning, const pipeline::Definition& before, Plan& plan);
+
+// Says what an edit of a SELECT or of a table's file does to past results. `files` are those of the running jobs.
+void note_past_results(const Planning& planning, const JobHistory& history, const pipeline::Files& files, Plan& plan);
+
+// Null if the job stays as it is.
+Change* change_of_job(Plan& plan, const std::string& title);
 // Whether the topic has a record with this time or a later one.
 Result<bool> has_record_since(Cluster& cluster, const std::string& topic, std::int64_t time_ms);
 

@@ -4,7 +4,6 @@
 
 #include <algorithm>
 
-#include "cli/pipeline/plan_commands.h"
 #include "common/text/strings.h"
 #include "ops/model/format.h"
 
@@ -76,7 +75,6 @@ Result<Plan> make_plan(const Planning& planning) {
   TRY(plan_lake(planning, before, plan));
   const auto buildings = TAKE(plan_sites(planning, before, plan));
   TRY(plan_logins(planning, before, plan));
-  TRY(plan_command_rights(planning, plan));
   TRY(plan_devices(planning, buildings, plan));
   TRY(plan_jobs(planning, applied, buildings, plan));
   check_is_same_folder(planning, before, plan);

@@ -5,7 +5,7 @@
 #include <set>
 
 #include "cli/pipeline/job_effects.h"
-#include "common/text/lines.h"
+#include "cli/pipeline/table_lines.h"
 #include "ops/model/format.h"
 
 namespace edgelog::ops::applying {
@@ -13,21 +13,12 @@ namespace {
 
 using JobTexts = std::map<std::string, std::string>;  // by title; equal for jobs that differ only in their layout
 
-// A checkout on another system has other line ends, and a spreadsheet adds a byte-order mark.
-std::string lines_of_table(const std::string& bytes) {
-  if (auto lines = text::read_whole(bytes, ""); lines && !bytes.starts_with("SQLite format 3"))
-    return std::move(*lines);
-  std::string lines = bytes + '\n';
-  if (!bytes.contains('\0')) std::erase(lines, '\r');  // It is text in another encoding.
-  return lines;
-}
-
 JobTexts texts_of(const Jobs& jobs, const pipeline::Files& files, bool with_connections) {
   JobTexts texts;
   for (const auto& [name, query] : jobs.queries) {
     std::string& lines = texts["query " + name] = query.text;
     for (const streams::TableSpec& table : query.tables)
-      if (const auto rows = files.find(table.file); rows != files.end()) lines += lines_of_table(rows->second);
+      if (const auto rows = files.find(table.file); rows != files.end()) lines += lines_of_table(table, rows->second);
   }
   for (const pipeline::ConnectorText& connector : jobs.connectors)
     texts[connector.title()] =
@@ -177,6 +168,8 @@ Status plan_jobs(const Planning& planning, const AppliedDefinition& applied, con
   const JobHistory history =
       history_of(folder.jobs, jobs, was_applied ? applied.newest->memory : pipeline::Memory(), workers);
   TRY(check_queries(planning, history, zones_of(buildings), plan));
+  TRY(check_topics_of_queries(planning, applied.newest.value_or(pipeline::Definition{}), plan));
+  note_past_results(planning, history, files, plan);
   TRY(add_job_effects(planning, history, plan));
   for (const auto* some : {&workers.reachable, &workers.absent})
     if (!was_applied) check_none_is_forgotten(*some, after, plan);

@@ -3,16 +3,17 @@
 
 #include "cli/pipeline/plan.h"
 #include "common/config/quantity.h"
+#include "common/io/loop.h"
 #include "common/rdkafka/topics.h"
+#include "lake/reader/catalog_client.h"
 #include "lake/reader/offers.h"
+#include "lake/tables/merge_plan.h"
 #include "ops/adapters/terminal.h"
 #include "ops/kafka/topics.h"
 #include "ops/model/format.h"
 
 namespace edgelog::ops::applying {
 namespace {
-
-constexpr std::int64_t default_partitions = 3;  // as for the topics that a gateway creates
 
 bool is_shorter(std::int64_t ms, std::int64_t than_ms) { return ms > 0 && (than_ms <= 0 || ms < than_ms); }
 
@@ -118,8 +119,22 @@ Change left_setting(const std::string& topic, const std::string& line) {
                            line)};
 }
 
+// ", about 1,000 rows at once". A lake describes only the tables that it offers, and only to those who may read them.
+std::string expiring_rows_text(const Cluster& cluster, const Offer& offer, const std::string& name, std::int64_t ms) {
+  const auto topic = cluster.topic(name);
+  if (!topic || !offer.topics.contains(name)) return "";
+  const auto table = open_remote_table(cluster, offer.lake, offer.urls, *topic);
+  if (!table) return "";
+  lake::FileList files;
+  for (const lake::DataFile& file : table->files) files.push_back(&file);
+  const std::int64_t age_ms = table->metadata.age_ms + io::wall_now().value() - table->metadata.clock.value();
+  std::int64_t rows = 0;
+  for (const lake::DataFile* file : lake::past_retention(files, {age_ms, ms})) rows += file->rows;
+  return rows == 0 ? ", none yet" : fmt::format(", about {} at once", plural(rows, "row"));
+}
+
 // `former` is the retention of an earlier version. A lake keeps those rows even while it does not offer them.
-void plan_lake_topic(const std::vector<Offer>& lakes, const std::string& topic, std::int64_t ms,
+void plan_lake_topic(const Cluster& cluster, const std::vector<Offer>& lakes, const std::string& topic, std::int64_t ms,
                      std::optional<std::int64_t> former, Plan& plan) {
   Change change{.mark = '+',
                 .text = fmt::format("lake of {}: retention {}", topic, retention_word(ms)),
@@ -131,8 +146,8 @@ void plan_lake_topic(const std::vector<Offer>& lakes, const std::string& topic, 
     differs = differs || !is_offered || kept->second.retention_ms != ms;
     if (is_offered) change.mark = '~';
     if (const auto now = is_offered ? kept->second.retention_ms : former; now && is_shorter(ms, *now))
-      change.loss = fmt::format("deletes the rows that the lake has had for more than {}; it keeps them for {} now",
-                                retention_word(ms), retention_word(*now));
+      change.loss = fmt::format("deletes the rows that the lake has had for more than {}{}; it keeps them for {} now",
+                                retention_word(ms), expiring_rows_text(cluster, lake, topic, ms), retention_word(*now));
   }
   if (change.mark == '+') change.details = {"whoever may read the topic can then read its events for that long"};
   if (differs) plan.changes.push_back(std::move(change));
@@ -236,7 +251,7 @@ Status plan_lake(const Planning& planning, const pipeline::Definition& before, P
   }
   for (const auto& [topic, ms] : wanted)
     if (const auto old = before.lake.find(topic); old == before.lake.end() || old->second != ms)
-      plan_lake_topic(lakes, topic, ms, last_lake_retention(before, topic), plan);
+      plan_lake_topic(planning.installation.cluster, lakes, topic, ms, last_lake_retention(before, topic), plan);
   return Ok{};
 }
 

@@ -1,19 +1,17 @@
-// Foresees the refusals of streams/kafka/edits.cc and resume.cc. Those judge by checkpoints and results, which the role
-// planner may not read, so this compares the query's files instead.
+// Gathers the facts by which streams/query/admission.h judges an edited query. A worker has them from checkpoints and
+// results, which the role planner may not read, so this compares the query's files instead.
 #include <fmt/format.h>
 
 #include <algorithm>
 
 #include "cli/pipeline/job_effects.h"
 #include "common/io/loop.h"
-#include "common/text/strings.h"
+#include "streams/query/admission.h"
 
 namespace edgelog::ops::applying {
 namespace {
 
 using streams::Query;
-
-constexpr std::string_view begin_again = "give the query a new name and a new topic in `to`";
 
 // Only its worker knows the zone of a file that names none.
 bool has_other_windows(const Query& old, const Query& now) {
@@ -37,61 +35,51 @@ bool shares_input(const Query& one, const Query& other) {
   });
 }
 
-// Empty if the worker goes on with the new file.
-std::string refusal_of_edit(const Query& old, const Query& now) {
-  if (old.split != now.split && shares_input(old, now))
-    return fmt::format("it has run with split = {}, and a change could repeat results", old.split);
-  if (old.to != now.to) return "";
-  if (has_other_windows(old, now))
-    return fmt::format("its windows were {} and are now {}, so it would count records twice in the topic {}", old.grid,
-                       now.grid, now.to);
-  if (now.windows && has_other_time(old, now))
-    return fmt::format("it has run with another `time`, so it would count records twice in the topic {}", now.to);
-  return "";
+streams::EarlierResults results_of(const Query& old, const Query& now) {
+  return {has_other_windows(old, now) ? old.grid : now.grid, static_cast<bool>(old.windows),
+          now.windows && has_other_time(old, now)};
 }
 
-// The time from which a query without offsets writes results that `old` may have written too.
-std::int64_t first_own_result(const Query& old, const Query& now) {
-  const std::int64_t start = now.start_latest ? io::wall_now().value() : now.start;
-  if (start == streams::no_time || has_other_windows(old, now)) return 0;
-  return now.windows ? now.windows.first_containing(start) : start;
+Status check_edit(const Query& old, const Query& now) {
+  if (shares_input(old, now)) TRY(streams::check_same_split(now, old.split));
+  return old.to == now.to ? streams::check_same_windows(now, results_of(old, now)) : Ok{};
 }
 
 class QueryCheck {
  public:
-  QueryCheck(Cluster& cluster, const JobHistory& history, const JobFlow& job, Plan& plan)
-      : cluster_(cluster), history_(history), query_(*job.query), plan_(plan) {
+  QueryCheck(const Planning& planning, const JobHistory& history, const JobFlow& job, Plan& plan)
+      : cluster_(planning.installation.cluster),
+        history_(history),
+        query_(*job.query),
+        select_(planning.folder.selects.at(query_.name)),
+        plan_(plan) {
     for (const JobFlow& old : history.past)
-      if (old.title == job.title && cluster.topic(old.query->to)) versions_.push_back(&*old.query);
+      if (old.title == job.title && cluster_.topic(old.query->to)) versions_.push_back(&*old.query);
   }
 
   bool has_run() const { return !versions_.empty(); }
 
   Status run() {
     for (const Query* old : versions_)
-      if (const std::string reason = refusal_of_edit(*old, query_); !reason.empty())
-        return refuse(fmt::format("{}; {}", reason, begin_again));
+      if (const Status goes_on = check_edit(*old, query_); !goes_on) return refuse(goes_on.error());
     if (std::ranges::contains(versions_, query_.to, &Query::to)) return check_other_inputs();
     if (has_run() && !query_.windows) return Ok{};  // It continues at its offsets, and repeats nothing.
     return check_predecessors();
   }
 
  private:
-  Status refuse(const std::string& reason) {
-    plan_.obstacles.push_back(fmt::format("{}: {}", query_.path, reason));
+  Status refuse(const Error& refusal) {
+    plan_.obstacles.push_back(refusal.what);
     return Ok{};
   }
 
   // Windows that can be corrected continue after the last result by themselves.
   Status check_other_inputs() {
-    if (query_.windows && !text::lower_case(query_.sql).contains("previous(")) return Ok{};
+    if (query_.windows && !select_.uses_previous) return Ok{};
     if (std::ranges::any_of(versions_, [&](const Query* old) { return shares_input(*old, query_); })) return Ok{};
     const auto has_results = TAKE(has_record_since(cluster_, query_.to, query_.start));
     if (!has_results) return Ok{};
-    return refuse(
-        fmt::format("the topic {} has results that it computed from other input topics, so the same events could count "
-                    "twice; set `start` to a time after the last of them, or {}",
-                    query_.to, begin_again));
+    return refuse(streams::repeats_other_inputs(query_, "set `start` to a time after the last of them"));
   }
 
   // Different queries may share a topic. One that is gone and read the same input was most likely this one.
@@ -106,15 +94,12 @@ class QueryCheck {
   Status check_predecessors() {
     for (const JobFlow& old : history_.past) {
       if (!is_predecessor(old)) continue;
-      const auto repeats =
-          TAKE(has_record_since(cluster_, query_.to, has_run() ? 0 : first_own_result(*old.query, query_)));
-      if (repeats)
-        return refuse(fmt::format(
-            "the topic {0} has results of the query {1}, and under a new name they would all count twice; name the "
-            "file "
-            "{1}.toml again, give it a new topic in `to`, or remove {1} first and then set `start` to a time after its "
-            "last result",
-            query_.to, old.query->name));
+      const auto first = streams::first_own_result(query_, results_of(*old.query, query_), io::wall_now().value());
+      const auto repeats = TAKE(has_record_since(cluster_, query_.to, has_run() ? 0 : first.value_or(0)));
+      if (!repeats) continue;
+      const std::string& name = old.query->name;
+      return refuse(streams::repeats_predecessor(
+          query_, name, fmt::format("remove {} first and then set `start` to a time after its last result", name)));
     }
     return Ok{};
   }
@@ -122,6 +107,7 @@ class QueryCheck {
   Cluster& cluster_;
   const JobHistory& history_;
   const Query& query_;
+  const SelectFacts& select_;
   Plan& plan_;
   std::vector<const Query*> versions_;  // its earlier files whose result topics exist
 };
@@ -149,14 +135,18 @@ Status check_queries(const Planning& planning, const JobHistory& history, const 
   Cluster& cluster = planning.installation.cluster;
   for (const JobFlow& job : history.after) {
     if (!job.query) continue;
-    QueryCheck check(cluster, history, job, plan);
+    QueryCheck check(planning, history, job, plan);
     // The way back from an edit that a worker has refused must stay open.
     if (const JobFlow* const old = find_flow(history.before, job.title); old == nullptr || !old->is_stuck)
       TRY(check.run());
-    // A query that has run keeps its zone. Away from its server, a worker's own query is known only by its title.
+    // Away from its server, a worker's own query is known only by its title.
     const auto is_added = [&](const Change& change) { return change.mark == '+' && change.text == job.title; };
-    if (check.has_run() || std::ranges::none_of(plan.changes, is_added)) continue;
-    if (const Status zoned = jobs.check_zone(*job.query, zones); !zoned) plan.obstacles.push_back(zoned.error().what);
+    if (check.has_run() || (cluster.topic(job.query->to) && std::ranges::none_of(plan.changes, is_added))) continue;
+    // A query that has run keeps its divisions and its zone.
+    if (const std::string& refusal = planning.folder.selects.at(job.query->name).refusal_if_new; !refusal.empty())
+      plan.obstacles.push_back(refusal);
+    if (const Status zoned = check_zone(planning.folder, *job.query, zones); !zoned)
+      plan.obstacles.push_back(zoned.error().what);
   }
   check_removed_queries(history, jobs, plan);
   return Ok{};

@@ -8,6 +8,7 @@
 #include "cli/pipeline/programs.h"
 #include "cli/pipeline/sample_alarms.h"
 #include "common/io/files.h"
+#include "common/json/builder.h"
 #include "common/json/object.h"
 #include "common/text/lines.h"
 #include "common/text/strings.h"
@@ -199,21 +200,29 @@ void take_chain_line(const Folder& folder, const std::string& line, SeenFields& 
     output.alarm_results.push_back({topic, row.text("key"), text, 0, {{streams::alarm_header, query->second.alarm}}});
 }
 
-// As a worker finds it. Empty unless the sites agree.
-Result<std::string> common_zone_of(const Folder& folder) {
+// For `edgelog-streams chain`. An agent serves the site of its own name.
+Result<std::string> zone_lines_of(const Folder& folder) {
   std::set<std::string> zones;
-  for (const cli::PlannedSite& site : folder.sites) add_zone(site.row.labels, zones);
-  for (const auto& [name, query] : folder.jobs.queries) TRY(folder.jobs.check_zone(query, zones));
-  return zones.size() == 1 ? *zones.begin() : std::string();
+  std::string lines;
+  for (const cli::PlannedSite& site : folder.sites) {
+    std::set<std::string> own;
+    add_zone(site.row.labels, own);
+    for (const std::string& zone : own)
+      lines += json::Builder().text("topic", fleet::sites_topic).text("key", site.row.agent).text("zone", zone).json() +
+               '\n';
+    zones.merge(own);
+  }
+  for (const auto& [name, query] : folder.jobs.queries) TRY(check_zone(folder, query, zones));
+  return lines;
 }
 
 Result<TestOutcome> run_case(const Folder& folder, const std::string& name, bool updates, SeenFields& seen) {
   const std::string directory = fmt::format("{}/tests/{}", folder.path, name), expected = directory + "/expected";
   auto samples = TAKE(read_samples(folder, directory));
-  const auto zone = TAKE(common_zone_of(folder));
-  std::vector<std::string> words{"edgelog-streams", "chain", folder.path + "/queries", zone};
-  if (!updates && io::file_exists(expected)) words.push_back(expected);
-  const auto ended = TAKE(run_program(words, samples.records));
+  const auto zone_lines = TAKE(zone_lines_of(folder));
+  const std::vector<std::string> words{"edgelog-streams", "chain", folder.path + "/queries",
+                                       !updates && io::file_exists(expected) ? expected : ""};
+  const auto ended = TAKE(run_program(words, samples.records + zone_lines));
   if (ended.code > 1) return Error{Code::invalid, directory + ": correct the mistake above"};
   TestOutcome outcome{name, {}};
   if (ended.code == 1) outcome.failures.emplace_back("the rows differ; if the change is right, run this with --update");
@@ -230,6 +239,9 @@ Result<TestOutcome> run_case(const Folder& folder, const std::string& name, bool
 }  // namespace
 
 Result<std::vector<TestOutcome>> run_tests(const Folder& folder, bool updates) {
+  // Only an installation knows which queries have run, so each counts as new.
+  for (const auto& [name, select] : folder.selects)
+    if (!select.refusal_if_new.empty()) return Error{Code::invalid, select.refusal_if_new};
   const std::vector<std::string> cases = names_in(folder.path + "/tests", "");
   if (cases.empty())
     return Error{Code::invalid, fmt::format("there is no test; put sample messages into {}/tests/NAME/messages.txt, as "

@@ -11,8 +11,8 @@
 #include "common/text/strings.h"
 #include "common/text/uncertain_time.h"
 #include "common/uplink/names.h"
+#include "erase/log/finder.h"
 #include "ops/adapters/terminal.h"
-#include "ops/erase/finder.h"
 #include "ops/kafka/scan.h"
 #include "ops/model/format.h"
 
@@ -24,11 +24,12 @@ std::string letter_mark(const LetterEvents& letter) {
   return letter.identity ? fmt::format("{},{:016x}", id, *letter.identity) : id;
 }
 
-// The log no longer tells how far a run had come, and a lake or a sink may still have its events.
-Status check_not_expired(Cluster& cluster, const importing::ImportRecord& record, std::int64_t request_id,
-                         const importing::Target& target) {
-  if (target.retention_ms < 0 || io::wall_now().value() - request_id < target.retention_ms) return Ok{};
+// Otherwise it cannot tell how far a run had come, and a lake or a sink may still have its events.
+Status check_log_has_earlier_runs(Cluster& cluster, const importing::ImportRecord& record, std::int64_t request_id,
+                                  const importing::Target& target) {
   const auto imports = TAKE(importing::read_imports(cluster));
+  TRY(check_repeats_no_lost_import(record, imports));
+  if (target.retention_ms < 0 || io::wall_now().value() - request_id < target.retention_ms) return Ok{};
   if (!imports.records.contains(record.id)) return Ok{};
   return Error{Code::io, fmt::format("a replay into {} was interrupted, and its events have expired since; first run "
                                      "`edgelog import --undo {}`",
@@ -156,7 +157,7 @@ Status EventWriter::write(std::int64_t request_id, const std::vector<LetterEvent
   const std::int64_t batch_bytes = std::min<std::int64_t>(1'000'000, target.message_bytes_max) / 2;
   if (!next_batch(letters, batch_bytes).empty()) {
     if (undone_.contains(record.producer())) return Error{Code::closed, "the replay was undone"};
-    TRY(check_not_expired(cluster_, record, request_id, target));
+    TRY(check_log_has_earlier_runs(cluster_, record, request_id, target));
     TRY(write_record(cluster_, record));
     TRY(store_all(record, letters, batch_bytes, is_open));
   }

@@ -7,8 +7,8 @@
 #include "cli/lake/queries.h"
 #include "common/base/hash.h"
 #include "common/json/object.h"
+#include "erase/log/letters.h"
 #include "ops/devices/flags.h"
-#include "ops/erase/letters.h"
 #include "ops/kafka/groups.h"
 #include "ops/model/format.h"
 

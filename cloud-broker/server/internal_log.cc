@@ -83,7 +83,7 @@ Status InternalLog::replay_batches(Bytes run, const Take& take) {
       TRY(take({*each.key,
                 each.value,
                 offset,
-                header->producer_id,
+                header->transactional() ? header->producer_id : no_producer,
                 {},
                 topic_id_of(each),
                 WallMillis{header->max_timestamp}}));

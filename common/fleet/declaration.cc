@@ -5,6 +5,7 @@
 #include "common/fleet/command_key.h"
 #include "common/json/builder.h"
 #include "common/json/object.h"
+#include "common/text/results.h"
 #include "common/text/strings.h"
 #include "common/text/utf8.h"
 #include "common/uplink/commands.h"
@@ -64,12 +65,12 @@ std::string decode_command_secret(std::string_view value) {
 
 // With `early`, the final result replaces the early ones, and is the command.
 std::optional<std::string> command_in(std::string_view value, const std::function<bool(std::string_view)>& has_header) {
-  const bool early = has_header("edgelog.early");
-  if (has_header("edgelog.again") || has_header("edgelog.refill") || has_header("edgelog.correction") ||
-      (has_header("edgelog.replaces") && !early))
+  const bool early = has_header(text::early_header);
+  if (has_header(text::again_header) || has_header("edgelog.refill") || has_header(text::correction_header) ||
+      (has_header(text::replaces_header) && !early))
     return std::nullopt;
-  const auto result = value.starts_with(R"({"window_start_ms":)") ? json::Object::parse(value) : std::nullopt;
-  if (!result || !has_header("edgelog.query")) return std::string(value);
+  const auto result = text::window_of(value) ? json::Object::parse(value) : std::nullopt;
+  if (!result || !has_header(text::query_header)) return std::string(value);
   if (result->is_true("retracted") || (early && !result->is_true("final"))) return std::nullopt;
   json::Builder command;
   for (const json::Field& field : *result)

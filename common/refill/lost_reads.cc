@@ -8,6 +8,7 @@
 
 #include "common/base/hash.h"
 #include "common/text/history.h"
+#include "common/text/results.h"
 #include "common/text/strings.h"
 
 namespace edgelog::refill {
@@ -42,7 +43,7 @@ std::int64_t input_number(std::string_view task, std::int64_t input_id) {
 
 // An import has rules of its own for repeats. A window's result replaces a row, which may have changed meanwhile.
 bool is_plain_row(const ReadRecord& record, const LostReads::HeaderOf& header_of) {
-  return !record.value.starts_with(R"({"window_start_ms":)") && header_of("edgelog.relay").empty() &&
+  return !text::window_of(record.value) && header_of(text::relay_header).empty() &&
          header_of(text::import_header).empty();
 }
 

@@ -19,14 +19,16 @@ inline constexpr std::array common_secrets{
     "*pwd:", "*secret:", "*secret_key", "*secretkey", "ha1:", "*access_token", "*accesstoken", "*auth_token",
     "*authtoken", "*api_key", "*apikey", "*api_token", "*apitoken", "*refresh_token", "*refreshtoken", "*session_token",
     "*sessiontoken", "*bearer_token", "*bearertoken", "*private_key", "*privatekey", "*encryption_key",
-    "*encryptionkey",
+    "*encryptionkey", "*pswd", "wifi_pass", "mqtt_pass",
     // What opens a door or disarms an alarm.
     "*pin_code", "*pincode", "*passcode", "*alarm_code", "*action_code", "*admin_code", "*user_code", "*master_code",
-    "door_code", "*_door_code", "*doorcode", "gate_code", "*_gate_code", "*access_code", "*accesscode", "*keypad_code",
-    "*keypadcode", "*entry_code", "*entrycode", "*unlock_code", "*unlockcode", "lock_code", "lockcode", "*disarm_code",
-    "arm_code", "*security_code", "*securitycode", "*duress_code", "*usercode:", "pairing_code*", "qrcode*:",
+    "door_code", "*_door_code", "*doorcode", "gate_code", "*_gate_code", "gatecode", "*access_code", "*accesscode",
+    "*keypad_code", "*keypadcode", "*entry_code", "*entrycode", "*unlock_code", "*unlockcode", "lock_code", "lockcode",
+    "*disarm_code", "arm_code", "*security_code", "*securitycode", "*duress_code", "*usercode:", "pairing_code*",
+    "qrcode*:",
     // Keys of radio networks.
-    "*appkey*", "app_key", "app_s_key", "appskey", "nwk_key", "*nwk_s_*key", "nwkskey", "aeskey", "network_key"};
+    "*appkey*", "app_key", "app_s_key", "appskey", "nwk_key", "*nwk_s_*key", "nwkskey", "aeskey", "network_key",
+    "networkkey", "psk:", "*_psk:", "wifi_key", "local_key", "localkey", "bind_key", "bindkey", "install_code"};
 
 constexpr char ascii_lower(char c) { return c >= 'A' && c <= 'Z' ? static_cast<char>(c - 'A' + 'a') : c; }
 
@@ -41,7 +43,8 @@ constexpr std::string_view field_pattern(std::string_view secret) {
 }
 
 // Each pattern has one of these. Every field of every message is tested, and few have any.
-inline constexpr std::array<std::string_view, 7> secret_stems{"pass", "pwd", "secret", "ha1", "token", "key", "code"};
+inline constexpr auto secret_stems =
+    std::to_array<std::string_view>({"pass", "pwd", "pswd", "psk", "secret", "ha1", "token", "key", "code"});
 
 constexpr bool has_secret_stem(std::string_view name) {
   for (; name.size() >= 3; name.remove_prefix(1))

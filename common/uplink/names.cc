@@ -8,6 +8,7 @@
 
 #include "common/base/assert.h"
 #include "common/base/bytes.h"
+#include "common/uplink/origin_form.h"
 
 namespace edgelog::uplink {
 namespace {
@@ -142,12 +143,25 @@ Buffer encode(const OriginMark& mark) {
   return out;
 }
 
+Buffer encode(const OriginMark& mark, OriginForm form) {
+  if (form == OriginForm::binary) return encode(mark);
+  const std::string written = std::to_string(mark.origin.value()) + ':' + std::to_string(mark.index.value());
+  const Bytes bytes = as_bytes(written);
+  return {bytes.begin(), bytes.end()};
+}
+
+// The binary form of an agent's id begins with no digit.
 std::optional<OriginMark> decode_origin(Bytes value) {
-  if (value.size() != 16) return std::nullopt;
-  const OriginMark mark{ProducerId{load_big<std::int64_t>(value.data())},
-                        EventIndex{load_big<std::int64_t>(value.data() + 8)}};
-  if (mark.index.value() < 0) return std::nullopt;
-  return mark;
+  std::int64_t origin = 0, index = -1;
+  const char *const begin = as_text(value).data(), *const end = begin + value.size();
+  if (const auto colon = std::from_chars(begin, end, origin); colon.ec == std::errc{} && colon.ptr != end) {
+    if (*colon.ptr != ':' || std::from_chars(colon.ptr + 1, end, index).ptr != end) index = -1;
+  } else if (value.size() == 16) {
+    origin = load_big<std::int64_t>(value.data());
+    index = load_big<std::int64_t>(value.data() + 8);
+  }
+  if (index < 0) return std::nullopt;
+  return OriginMark{ProducerId{origin}, EventIndex{index}};
 }
 
 }  // namespace edgelog::uplink

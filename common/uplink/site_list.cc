@@ -7,7 +7,7 @@
 namespace edgelog::uplink {
 namespace {
 
-constexpr std::int8_t erasures_tag = 'E', deletions_tag = 'D';
+constexpr std::int8_t erasures_tag = 'E', deletions_tag = 'D', text_origin_tag = 'T';
 constexpr std::int32_t pulse_seconds_max = 86'400;
 constexpr std::int64_t listed_partitions_max = 1 << 20;  // of all topics of one list: the agent makes a row of each
 
@@ -20,6 +20,27 @@ std::optional<std::int32_t> whole_number(std::string_view text) {
 std::string_view property(const Properties& properties, std::string_view name) {
   const auto found = std::ranges::find(properties, name, &Properties::value_type::first);
   return found == properties.end() ? std::string_view{} : std::string_view(found->second);
+}
+
+// They come in this order. Whatever follows an unknown tag is ignored.
+void decode_tagged_parts(wire::Decoder& decoder, SiteList& list) {
+  const auto next_tag = [&] {
+    std::int8_t tag = 0;
+    if (decoder.ok() && decoder.left() > 0) decoder.field(tag);
+    return tag;
+  };
+  list.erasures.clear();
+  list.deletions.clear();
+  std::int8_t tag = next_tag();
+  if (tag == erasures_tag) {
+    decoder.field(list.erasures);
+    tag = next_tag();
+  }
+  if (tag == deletions_tag) {
+    decoder.field(list.deletions);
+    tag = next_tag();
+  }
+  list.origin_form = tag == text_origin_tag ? OriginForm::text : OriginForm::binary;
 }
 
 }  // namespace
@@ -81,12 +102,15 @@ Buffer encode(const SiteList& list) {
   const std::size_t count = std::min<std::size_t>(list.assembled->size(), UINT8_MAX);
   encoder.field(static_cast<std::int8_t>(count));
   for (std::size_t i = 0; i < count; ++i) encoder.field((*list.assembled)[i]);
-  if (list.erasures.empty() && list.deletions.empty()) return out;
-  encoder.field(erasures_tag);
-  encoder.field(list.erasures);
-  if (list.deletions.empty()) return out;
-  encoder.field(deletions_tag);
-  encoder.field(list.deletions);
+  if (!list.erasures.empty() || !list.deletions.empty()) {
+    encoder.field(erasures_tag);
+    encoder.field(list.erasures);
+  }
+  if (!list.deletions.empty()) {
+    encoder.field(deletions_tag);
+    encoder.field(list.deletions);
+  }
+  if (list.origin_form == OriginForm::text) encoder.field(text_origin_tag);
   return out;
 }
 
@@ -100,13 +124,7 @@ bool decode(Bytes in, SiteList& list) {
     decoder.field(count);
     for (Assembled& one : list.assembled.emplace(static_cast<std::uint8_t>(count))) decoder.field(one);
   }
-  list.erasures.clear();
-  std::int8_t tag = 0;
-  if (decoder.ok() && decoder.left() > 0) decoder.field(tag);
-  if (tag == erasures_tag) decoder.field(list.erasures);
-  list.deletions.clear();
-  if (tag == erasures_tag && decoder.ok() && decoder.left() > 0) decoder.field(tag);
-  if (tag == deletions_tag) decoder.field(list.deletions);
+  decode_tagged_parts(decoder, list);
   std::int64_t partitions = 0;
   for (const SiteTopic& topic : list.topics) {
     if (topic.partition_count < 0 || topic.partition.value() < 0) return false;

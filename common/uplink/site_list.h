@@ -13,6 +13,7 @@
 #include <vector>
 
 #include "common/uplink/messages.h"
+#include "common/uplink/origin_form.h"
 #include "common/uplink/pieces.h"
 
 namespace edgelog::uplink {
@@ -90,6 +91,8 @@ struct SiteList {
   std::optional<std::vector<Assembled>> assembled = {};
   std::vector<Erasure> erasures = {};   // of the heartbeat's topics; they travel only behind `assembled`
   std::vector<Erasure> deletions = {};  // the same for deletions that can still be undone
+  // The form that the site is to write. It too travels only behind `assembled`.
+  OriginForm origin_form = OriginForm::binary;
   template <class V>
   static void describe(V& v, auto& m) {
     v.field(m.format);

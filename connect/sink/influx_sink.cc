@@ -49,12 +49,47 @@ Status InfluxSink::append(const Record& record, std::string& body) {
                        body);
 }
 
+// InfluxDB merges the fields of two writes, so one that has become NULL would keep its old value. An early result is
+// replaced again when its window closes.
+std::optional<WindowResult> InfluxSink::stale_point_of(const Record& record) const {
+  if (!overwrites_ || !record.value.value_or("").contains(":null")) return std::nullopt;
+  auto result = window_result_of(reader_, record);
+  if (!result || result->preliminary) return std::nullopt;
+  const bool follows_early_rows = result->row > 0 && !reader_.header(record, text::early_header).empty();
+  if (result->replaces == 0 && !follows_early_rows && reader_.header(record, text::correction_header).empty())
+    return std::nullopt;
+  return result;
+}
+
+// A statement that fails gets the status 200 too.
+Status InfluxSink::delete_point(const Record& record, const WindowResult& result) {
+  const LineEvent point{reader_.place(record.place).topic, 0,  result.row,  result.window_ms,
+                        record.key.value_or(""),           "", result.query};
+  const Webhook::Reply reply = queries_.post(delete_point_query(point), {});
+  if (reply.status == 0) return Error{Code::io, reply.reason};
+  if (reply.status == 200 && !reply.body.contains(R"("error":)")) return Ok{};
+  return Error{Code::io,
+               fmt::format("a result was corrected to NULL, but DELETE of its old point failed with {} {}; let "
+                           "this login delete, or send the topic to a table",
+                           reply.status, complaint_in(reply))};
+}
+
+Status InfluxSink::write_in_order(const std::atomic<bool>& stop) {
+  std::vector<const Record*> points;
+  for (const Record& record : records_) {
+    if (const auto stale = stale_point_of(record)) {
+      TRY(write(std::exchange(points, {}), stop));
+      TRY(delete_point(record, *stale));
+    }
+    points.push_back(&record);
+  }
+  return write(std::move(points), stop);
+}
+
 Status InfluxSink::deliver_records(const std::atomic<bool>& stop) {
   if (records_.empty()) return Ok{};
   if (failing_.empty()) health_.busy();
-  std::vector<const Record*> points;
-  for (const Record& record : records_) points.push_back(&record);
-  if (Status written = write(std::move(points), stop); !written) {
+  if (Status written = write_in_order(stop); !written) {
     failing_.try_emplace(reader_.place(records_.front().place), 0);
     return written;
   }

@@ -29,6 +29,10 @@ class InfluxSink final : public WebhookSink {
   // Records that make no line become dead letters, and leave `points`.
   Result<std::string> lines_of(std::vector<const Record*>& points);
   Status ask_for_types();
+  // The point that has to go before this record is written; nothing if it may be overwritten.
+  std::optional<WindowResult> stale_point_of(const Record& record) const;
+  Status delete_point(const Record& record, const WindowResult& result);
+  Status write_in_order(const std::atomic<bool>& stop);
 
   const bool overwrites_;  // VictoriaMetrics keeps every value that it gets for one time
   LineProtocol lines_;

@@ -7,6 +7,7 @@
 #include <set>
 
 #include "common/text/numbers.h"
+#include "common/text/percent.h"
 #include "common/text/readings.h"
 #include "common/text/strings.h"
 #include "common/text/utf8.h"
@@ -71,6 +72,13 @@ std::optional<std::string_view> take_through(std::string_view& rest, std::string
   return before;
 }
 
+// Leaves the device in `key`.
+std::string_view take_site(std::string_view& key) { return key.contains('/') ? text::take_until(key, '/') : ""; }
+
+std::int64_t nanoseconds_of(const LineEvent& event) {
+  return event.time_ms * nanoseconds_per_ms + event.offset % nanoseconds_per_ms;
+}
+
 }  // namespace
 
 std::string LineProtocol::name_for(std::string_view topic, std::string name, std::string_view type) {
@@ -110,7 +118,7 @@ Status LineProtocol::append(const LineEvent& event, std::string& lines) {
   for (std::size_t i = 0, top_level = fields_.size(); i < top_level; ++i)
     if (fields_[i].value.kind == json::Kind::nested) add_nested(std::string(fields_[i].name), fields_[i].value.raw, 1);
   std::string_view device = event.key;
-  const std::string_view site = device.find('/') == std::string_view::npos ? "" : text::take_until(device, '/');
+  const std::string_view site = take_site(device);
   lines += event.topic;
   append_tag(lines, "device", device);
   append_tag(lines, "edgelog_query", event.query);
@@ -136,7 +144,7 @@ Status LineProtocol::append(const LineEvent& event, std::string& lines) {
     if (type == "string") lines += '"';
   }
   if (written.empty()) lines += fmt::format(" {}=true", name_for(event.topic, "no_fields", "boolean"));
-  lines += fmt::format(" {}\n", event.time_ms * nanoseconds_per_ms + event.offset % nanoseconds_per_ms);
+  lines += fmt::format(" {}\n", nanoseconds_of(event));
   return Ok{};
 }
 
@@ -182,6 +190,21 @@ void LineProtocol::learn_field_keys(std::string_view answer) {
 
 std::string field_keys_query(const std::vector<std::string>& topics) {
   return fmt::format("q=SHOW+FIELD+KEYS+FROM+%22{}%22", fmt::join(topics, "%22,%22"));
+}
+
+// An empty tag is one that the point lacks.
+std::string delete_point_query(const LineEvent& result) {
+  const auto quoted = [](std::string_view tag) {
+    std::string text;
+    append_escaped(text, expressible_name(tag), "'");
+    return text;
+  };
+  std::string_view device = result.key;
+  const std::string_view site = take_site(device);
+  const std::string statement = fmt::format(
+      R"(DELETE FROM "{}" WHERE "edgelog_query" = '{}' AND "site" = '{}' AND "device" = '{}' AND time = {})",
+      result.topic, quoted(result.query), quoted(site), quoted(device), nanoseconds_of(result));
+  return "q=" + text::percent_encoded(statement, [](auto) { return false; });
 }
 
 // InfluxDB 2 answers the queries of InfluxDB 1 too, and takes a bucket for a database.

@@ -57,5 +57,7 @@ class LineProtocol {
 // The form that asks for the types of these topics' fields, and where to post it, given the URL for writing.
 std::string field_keys_query(const std::vector<std::string>& topics);
 std::string query_url(std::string_view write_url);
+// The form that deletes the point of a window's result.
+std::string delete_point_query(const LineEvent& result);
 
 }  // namespace edgelog::connect

@@ -6,45 +6,32 @@
 #include <string_view>
 
 #include "common/text/numbers.h"
-#include "common/text/relayed.h"
+#include "common/text/results.h"
 
 namespace edgelog::connect {
 namespace {
 
-bool retracts(const Record& record) { return record.value.value_or("").ends_with(R"(,"retracted":true})"); }
-
-std::optional<WindowResult> relayed_result_of(const LogReader& reader, const Record& record) {
-  if (record.at_ms % text::relay_timestamp_step != 0) return std::nullopt;
-  const std::string header = reader.header(record, text::relay_header);
-  const auto relayed = text::read_relay_header(header);
-  const std::string_view value = record.value.value_or("");
-  if (!relayed || !value.ends_with('}')) return std::nullopt;
-  // A row whose own column names another window would be deleted with that one.
-  constexpr std::string_view column = R"("window_start_ms":)";
-  if (const std::size_t at = value.find(column);
-      at != std::string_view::npos &&
-      text::number_in<std::int64_t>(value.substr(at + column.size())) != relayed->window_ms)
-    return std::nullopt;
-  return WindowResult{std::string(relayed->id), relayed->window_ms, relayed->row,
-                      relayed->replaces,        retracts(record),   true};
+// Such a row would be deleted with the window that its own column names.
+bool names_other_window(std::string_view value, std::int64_t window_ms) {
+  constexpr std::string_view column = text::window_member.substr(1);
+  const std::size_t at = value.find(column);
+  return at != std::string_view::npos && text::number_in<std::int64_t>(value.substr(at + column.size())) != window_ms;
 }
 
 }  // namespace
 
 bool is_relayed_retraction(const LogReader& reader, const Record& record) {
-  return record.owner && retracts(record) && relayed_result_of(reader, record);
+  const auto result = text::is_retraction(record.value.value_or("")) ? window_result_of(reader, record) : std::nullopt;
+  return result && result->relayed;
 }
 
 std::optional<WindowResult> window_result_of(const LogReader& reader, const Record& record) {
-  constexpr std::string_view window_member = R"({"window_start_ms":)";
   if (!record.owner || !record.value) return std::nullopt;
-  if (!record.value->starts_with(window_member)) return relayed_result_of(reader, record);
-  WindowResult result{reader.header(record, "edgelog.query")};
-  if (result.query.empty()) return relayed_result_of(reader, record);
-  result.window_ms = text::number_in<std::int64_t>(record.value->substr(window_member.size()));
-  result.row = text::number_in<std::uint32_t>(reader.header(record, "edgelog.row"));
-  result.replaces = text::number_in<std::uint32_t>(reader.header(record, "edgelog.replaces"));
-  result.retracted = retracts(record);
+  const std::string_view value = *record.value;
+  if (record.at_ms % text::relay_timestamp_step != 0 && !value.starts_with(text::window_member)) return std::nullopt;
+  auto result = text::read_result(value, [&](const char* name) { return reader.header(record, name); });
+  if (result && result->relayed && (!value.ends_with('}') || names_other_window(value, result->window_ms)))
+    result.reset();
   return result;
 }
 

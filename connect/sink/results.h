@@ -7,19 +7,13 @@
 #include <string>
 #include <vector>
 
+#include "common/text/results.h"
 #include "connect/port/log.h"
 #include "connect/port/table_store.h"
 
 namespace edgelog::connect {
 
-struct WindowResult {
-  std::string query;
-  std::int64_t window_ms = 0;
-  std::uint32_t row = 0;       // among the rows of its key and window; row 0 replaces all earlier ones
-  std::uint32_t replaces = 0;  // how many rows those were; queries before version 0.5 do not tell
-  bool retracted = false;
-  bool relayed = false;  // see common/text/relayed.h
-};
+using WindowResult = text::WindowResult<std::string>;
 
 // Returns nothing for any other record.
 std::optional<WindowResult> window_result_of(const LogReader& reader, const Record& record);

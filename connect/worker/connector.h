@@ -24,6 +24,8 @@ class Connector {
   // `with_kind` adds a label, for a source that has the name of a sink.
   void list_metrics(MetricList& list, bool with_kind) const;
 
+  bool keeps_imports = false;  // It is a sink that stores imported history. Set before it starts.
+
  private:
   std::string from_, to_;
   Report report_;

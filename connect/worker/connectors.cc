@@ -10,7 +10,6 @@
 #include "connect/adapters/instance_id.h"
 #include "connect/adapters/postgres_changes.h"
 #include "connect/adapters/sqlite_cache.h"
-#include "connect/erase/sink_erasures.h"
 #include "connect/sink/sink.h"
 #include "connect/source/changes.h"
 #include "connect/source/source.h"
@@ -19,6 +18,7 @@
 #include "connect/worker/reach.h"
 #include "connect/worker/sink_replays.h"
 #include "connect/worker/source_topic.h"
+#include "erase/sink/sink_erasures.h"
 #include "lake/writer/lake.h"
 #include "ops/adapters/worker_login.h"
 #include "ops/adapters/zones.h"
@@ -237,6 +237,7 @@ Connectors make_connectors(const ConnectConfig& config, http::Readiness& readine
         sink.webhook.empty() ? sink.database.url : server_of(sink.webhook),
         [kafka, sink](Report& report, const std::atomic<bool>& stop) { return run_sink(kafka, sink, report, stop); },
         readiness));
+    connectors.back()->keeps_imports = !sink.latest && (sink.webhook.empty() || sink.format != "json");
   }
   for (const SourceConfig& source : config.sources)
     connectors.push_back(std::make_unique<Connector>(

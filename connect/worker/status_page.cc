@@ -56,6 +56,7 @@ std::string status_json(const Connectors& connectors, const std::vector<StoppedC
     text("kind", connector->kind());
     text("from", connector->from());
     text("to", connector->to());
+    if (connector->keeps_imports) out += R"("keeps_imports":true,)";
     text("state", status.state);
     text("reason", status.reason);
     out += fmt::format(

@@ -19,6 +19,7 @@ paths:
         - $ref: '#/components/parameters/key_prefix'
         - $ref: '#/components/parameters/whole_key'
         - $ref: '#/components/parameters/with_parts'
+        - $ref: '#/components/parameters/one_device'
         - $ref: '#/components/parameters/text'
         - $ref: '#/components/parameters/from_ms'
         - $ref: '#/components/parameters/to_ms'
@@ -68,6 +69,7 @@ paths:
         - $ref: '#/components/parameters/key_prefix'
         - $ref: '#/components/parameters/whole_key'
         - $ref: '#/components/parameters/with_parts'
+        - $ref: '#/components/parameters/one_device'
         - $ref: '#/components/parameters/text'
         - $ref: '#/components/parameters/from_ms'
         - $ref: '#/components/parameters/to_ms'
@@ -102,6 +104,7 @@ paths:
         - $ref: '#/components/parameters/values'
         - $ref: '#/components/parameters/limit'
         - $ref: '#/components/parameters/cursor_row'
+        - $ref: '#/components/parameters/download'
       responses:
         '200': {description: OK, content: {application/json: {schema: {$ref: '#/components/schemas/Devices'}}}}
         '429': {$ref: '#/components/responses/Busy'}
@@ -152,6 +155,7 @@ paths:
         - $ref: '#/components/parameters/values'
         - $ref: '#/components/parameters/limit'
         - $ref: '#/components/parameters/cursor_row'
+        - $ref: '#/components/parameters/download'
       responses:
         '200': {description: OK, content: {application/json: {schema: {$ref: '#/components/schemas/Alerts'}}}}
         '429': {$ref: '#/components/responses/Busy'}
@@ -232,6 +236,7 @@ paths:
         - $ref: '#/components/parameters/label'
         - $ref: '#/components/parameters/limit'
         - $ref: '#/components/parameters/cursor_row'
+        - $ref: '#/components/parameters/download'
       responses:
         '200': {description: OK, content: {application/json: {schema: {$ref: '#/components/schemas/Sites'}}}}
         '429': {$ref: '#/components/responses/Busy'}
@@ -259,6 +264,7 @@ paths:
         - $ref: '#/components/parameters/label'
         - $ref: '#/components/parameters/limit'
         - $ref: '#/components/parameters/cursor_row'
+        - $ref: '#/components/parameters/download'
       responses:
         '200': {description: OK, content: {application/json: {schema: {$ref: '#/components/schemas/Agents'}}}}
         '429': {$ref: '#/components/responses/Busy'}
@@ -286,6 +292,7 @@ paths:
         - $ref: '#/components/parameters/label'
         - $ref: '#/components/parameters/limit'
         - $ref: '#/components/parameters/cursor_row'
+        - $ref: '#/components/parameters/download'
       responses:
         '200': {description: OK, content: {application/json: {schema: {$ref: '#/components/schemas/Losses'}}}}
         '429': {$ref: '#/components/responses/Busy'}
@@ -331,6 +338,7 @@ paths:
         - $ref: '#/components/parameters/limit'
         - $ref: '#/components/parameters/cursor_row'
         - $ref: '#/components/parameters/zone'
+        - $ref: '#/components/parameters/download'
       responses:
         '200': {description: OK, content: {application/json: {schema: {$ref: '#/components/schemas/UseOfSites'}}}}
         '429': {$ref: '#/components/responses/Busy'}
@@ -408,6 +416,7 @@ paths:
         - $ref: '#/components/parameters/label'
         - $ref: '#/components/parameters/limit'
         - $ref: '#/components/parameters/cursor_row'
+        - $ref: '#/components/parameters/download'
       responses:
         '200': {description: OK, content: {application/json: {schema: {$ref: '#/components/schemas/Topics'}}}}
         '429': {$ref: '#/components/responses/Busy'}
@@ -446,6 +455,7 @@ paths:
         - $ref: '#/components/parameters/label'
         - $ref: '#/components/parameters/limit'
         - $ref: '#/components/parameters/cursor_row'
+        - $ref: '#/components/parameters/download'
       responses:
         '200': {description: OK, content: {application/json: {schema: {$ref: '#/components/schemas/Groups'}}}}
         '429': {$ref: '#/components/responses/Busy'}
@@ -457,6 +467,7 @@ paths:
       summary: 'A group, with its members and lag. Not for viewers.'
       parameters:
         - $ref: '#/components/parameters/group_name'
+        - $ref: '#/components/parameters/download'
       responses:
         '200': {description: OK, content: {application/json: {schema: {$ref: '#/components/schemas/GroupDetails'}}}}
         '429': {$ref: '#/components/responses/Busy'}
@@ -482,6 +493,7 @@ paths:
         - $ref: '#/components/parameters/label'
         - $ref: '#/components/parameters/limit'
         - $ref: '#/components/parameters/cursor_row'
+        - $ref: '#/components/parameters/download'
       responses:
         '200': {description: OK, content: {application/json: {schema: {$ref: '#/components/schemas/Connectors'}}}}
         '429': {$ref: '#/components/responses/Busy'}
@@ -498,6 +510,7 @@ paths:
         - $ref: '#/components/parameters/label'
         - $ref: '#/components/parameters/limit'
         - $ref: '#/components/parameters/cursor_row'
+        - $ref: '#/components/parameters/download'
       responses:
         '200': {description: OK, content: {application/json: {schema: {$ref: '#/components/schemas/Queries'}}}}
         '429': {$ref: '#/components/responses/Busy'}
@@ -518,6 +531,8 @@ paths:
     get:
       operationId: getLakes
       summary: 'The lakes'' tables. Not for viewers.'
+      parameters:
+        - $ref: '#/components/parameters/download'
       responses:
         '200': {description: OK, content: {application/json: {schema: {$ref: '#/components/schemas/Lakes'}}}}
         '429': {$ref: '#/components/responses/Busy'}
@@ -536,6 +551,7 @@ paths:
         - $ref: '#/components/parameters/to_ms'
         - $ref: '#/components/parameters/limit'
         - $ref: '#/components/parameters/cursor_row'
+        - $ref: '#/components/parameters/download'
       responses:
         '200': {description: OK, content: {application/json: {schema: {$ref: '#/components/schemas/Trail'}}}}
         '429': {$ref: '#/components/responses/Busy'}
@@ -867,6 +883,16 @@ components:
       name: whole_key
       in: query
       description: 'With 1, only exactly that key.'
+      schema: {type: integer, enum: [1]}
+    one_device:
+      name: one_device
+      in: query
+      description: 'With 1, it leaves out the other devices whose keys lie below `key`.'
+      schema: {type: integer, enum: [1]}
+    download:
+      name: download
+      in: query
+      description: 'With 1, the audit trail records the request as a download. The page sends it for each file that it saves.'
       schema: {type: integer, enum: [1]}
     with_parts:
       name: with_parts
@@ -1314,7 +1340,7 @@ components:
         taken_note: {type: string}
         class: {type: string, enum: [danger, today, later, record]}
         since_ms: {type: [integer, 'null'], format: int64}
-        ended_ms: {type: [integer, 'null'], format: int64}
+        ended_ms: {type: [integer, 'null'], format: int64, description: 'An open fault has it while it is gone for now.'}
         labels: {type: object, additionalProperties: {type: string}}
         id: {type: string}
         key: {type: string}

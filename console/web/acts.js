@@ -232,7 +232,7 @@ export const name = (device, rooms, context) =>
         h(
           'datalist',
           { id: 'rooms' },
-          rooms.map((room) => h('option', {}, room)),
+          rooms.toSorted(new Intl.Collator(undefined, { numeric: true }).compare).map((room) => h('option', {}, room)),
         ),
       ],
       act: (values) => ['name', { key: device.key, ...values }],

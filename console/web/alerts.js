@@ -1,6 +1,6 @@
 // Alarms and faults: the open alarms on the overview and on a site's page, and the history of all.
 import * as acts from './acts.js';
-import { classes, classMark, faultList, serviceFaults } from './faults.js';
+import { classes, classMark, faultList, serviceFaults, withCode } from './faults.js';
 import { listBody } from './list.js';
 import { muteSentence } from './mutes.js';
 import { keyText, siteName } from './names.js';
@@ -142,8 +142,11 @@ export const alarmList = (data, context, site, devices) =>
   );
 
 const endings = { ack: 'Acknowledged', repeat: 'Repeated', rule: 'Rule changed' };
-const state = (n) =>
-  n.open ? status(classes[n.class][0], n.taken_by ? 'Taken' : classes[n.class][1]) : status('ok', endings[n.ended_by] ?? 'Over');
+// A fault that is gone stays open for some minutes, in case it returns.
+function state(n) {
+  if (!n.open || n.ended_ms) return status('ok', n.open ? 'Over for now' : (endings[n.ended_by] ?? 'Over'));
+  return status(classes[n.class][0], n.taken_by ? 'Taken' : classes[n.class][1]);
+}
 const detail = (n) =>
   n.kind === 'alarm'
     ? [
@@ -155,7 +158,7 @@ const detail = (n) =>
           sentences(values(n), repeats(n), taken(n), ...n.doubts, n.acknowledged_by && `By ${n.acknowledged_by}`, n.note),
         ),
       ]
-    : sentences(n.subject !== n.site && n.subject, n.kind === 'muted' ? plainCondition(n.note) : n.note);
+    : withCode(sentences(n.subject !== n.site && n.subject, n.kind === 'muted' ? plainCondition(n.note) : n.note));
 
 const filters = { all: 'All', open: 'Open', alarms: 'Alarms', faults: 'Faults' };
 const columns = (now) => [
@@ -169,7 +172,7 @@ const columns = (now) => [
   },
   { name: 'Detail', narrow: 'wide', cell: detail },
   { name: 'Began', num: true, cell: (n) => siteTime(n.site, n.since_ms, time.moment) },
-  { name: 'Lasted', num: true, cell: (n) => duration((n.open ? now : n.ended_ms) - n.since_ms) },
+  { name: 'Lasted', num: true, cell: (n) => duration((n.ended_ms ?? now) - n.since_ms) },
 ];
 
 // A message about several buildings leads here, so the open alarms and their buttons stand above the history.

@@ -5,6 +5,7 @@ import { siteName } from './names.js';
 import { showNav } from './nav.js';
 import { fixedPeriod, namedPeriod, periodChoices } from './period.js';
 import { resume, signIn, signOut } from './signin.js';
+import { unseen } from './site.js';
 import { banner, useSources } from './sources.js';
 import { announce, h, morph, showLoading, time, useLinkedZone, useZone, zoneName } from './ui.js';
 import * as agents from './agents.js';
@@ -161,7 +162,7 @@ async function show() {
   try {
     const data = await view.load(next, (path, query, headers) => get(path, query, signal, headers));
     if (signal.aborted) return;
-    if (data.site_unknown && data.counts?.all === 0) throw sites.unseen(next.query.site);
+    if (data.site_unknown && data.counts?.all === 0) throw unseen(next.query.site);
     const opensChart = followedLink && next.query.compare && next.query.compare !== current?.route.query.compare;
     followedLink = false;
     const focused = document.activeElement !== document.body;

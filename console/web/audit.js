@@ -15,7 +15,7 @@ const periods = [
 // Those of docs/operate/audit.md.
 const actions = `acknowledge ask-site backup change-cluster change-device change-quota change-rights change-site change-topic
   change-user chart create-topic delete-records delete-topic download dry-run erase failed-login forget import invite login logout
-  migrate mute order read replace-ca replay restore revoke search seek send-command unmute upgrade view`.split(/\s+/);
+  migrate mute order read recompute replace-ca replay restore revoke search seek send-command unmute upgrade view`.split(/\s+/);
 let search = null; // what the steps have found for the present address
 let password = ''; // of a user whom the proxy has signed in
 addEventListener('hashchange', () => (search = null));

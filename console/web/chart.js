@@ -137,9 +137,9 @@ function figure({ label, points, period = {}, missing = [], unit, redraw, draw, 
     near = nearest(points, selected),
     snapMs = span / (lines.some((one) => valueAt(one, selected)) ? 60 : 500), // A gap must not show its neighbour's value.
     shownMs = !isHeld(points) || Math.abs(near.at_ms - selected) < snapMs ? near.at_ms : selected;
-  const [from, to] = [shownMs, shownMs === near.at_ms && near.count > 1 ? near.last_ms : shownMs].map((ms) =>
-    at(Math.max(begin, ms)),
-  );
+  // A point stands at the start of its bucket, which is not the time of a lone reading in it.
+  const lastMs = shownMs === near.at_ms && near.count ? near.last_ms : shownMs,
+    [from, to] = [near.count > 1 ? shownMs : lastMs, lastMs].map((ms) => at(Math.max(begin, ms)));
   const select = (ms) => {
     if (ms === undefined) selections.delete(label);
     else selections.set(label, ms);

@@ -3,7 +3,7 @@ import { get } from './api.js';
 import { linesChart } from './chart.js';
 import { missingNotes } from './missing.js';
 import { chartTools, periodId, periodText } from './period.js';
-import { byText, sensorsOf } from './rooms.js';
+import { byRoom, byText, sensorsOf } from './rooms.js';
 import { chartPeriod } from './series.js';
 import { none } from './sources.js';
 import { heldPoints, limitsOf, meanOf, newTrack, readStep } from './tracks.js';
@@ -37,7 +37,7 @@ function candidates({ devices, temperatures = [] }, field) {
     rooms =
       field === 'temperature_c'
         ? temperatures.filter((one) => one.is_room).map((one) => [one.room, sensorsOf(one, devices)])
-        : [...Map.groupBy(sources(having), (v) => v.device.room)].filter(([room]) => room);
+        : byRoom(sources(having), (v) => v.device.room).filter(([room]) => room);
   const alone = (d) => rooms.some(([, own]) => own.every((v) => v.device === d) && own.length === sources([d]).length);
   return [
     ...rooms.sort(([a], [b]) => byText(a, b)).map(([room, own]) => ({ id: `room:${room}`, name: room, sources: own })),

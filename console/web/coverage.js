@@ -1,5 +1,6 @@
 // Whether a site's events are all there: one bar over the period, and the times that are not complete.
 import { follow } from './background.js';
+import { withCode } from './faults.js';
 import { ago, count, duration, h, menu, status, table, time } from './ui.js';
 
 const width = 1000,
@@ -21,6 +22,12 @@ const names = {
   lost: 'Lost',
 };
 const levels = { unheard: 'warning', lost: 'critical' };
+// The topics lack a dead letter's event too, but it can be replayed, and Overview does not count it as lost.
+const isLetter = (p) => p.reason === 'dead_letters';
+function lostName(all) {
+  const lost = all.filter((p) => p.state === 'lost');
+  return !lost.some(isLetter) ? names.lost : lost.every(isLetter) ? 'Dead letters' : 'Lost, or dead letters';
+}
 
 // The worse is drawn over the better, and wide enough to be seen. Faults are also taller, for those who see no colour.
 function bar({ from_ms, to_ms, bar: parts }, states) {
@@ -49,10 +56,14 @@ const events = (p) =>
   p.events_max ? `up to ${count(p.events_max)}` : p.events ? count(p.events) : p.state === 'lost' && 'Unknown';
 const columns = [
   { name: 'From', narrow: 'main', cell: (p) => time.moment(p.from_ms) },
-  { name: 'Kind', narrow: 'side', cell: (p) => status(levels[p.state], names[p.state]) },
+  {
+    name: 'Kind',
+    narrow: 'side',
+    cell: (p) => (isLetter(p) ? status('warning', 'Dead letters') : status(levels[p.state], names[p.state])),
+  },
   { name: 'For', num: true, cell: (p) => duration(p.to_ms - p.from_ms) },
   { name: 'Events', num: true, cell: events },
-  { name: 'Reason', narrow: 'wide', cell: (p) => [p.subject, p.explanation].filter(Boolean).join(': ') },
+  { name: 'Reason', narrow: 'wide', cell: (p) => withCode([p.subject, p.explanation].filter(Boolean).join(': ')) },
 ];
 
 function details(answer) {
@@ -65,7 +76,13 @@ function details(answer) {
     h(
       'ul',
       {},
-      states.map((state) => h('li', { 'data-state': state }, `${names[state]}: ${duration(total(state))}`)),
+      states.map((state) =>
+        h(
+          'li',
+          { 'data-state': state },
+          `${state === 'lost' ? lostName(answer.periods) : names[state]}: ${duration(total(state))}`,
+        ),
+      ),
     ),
     faults.length > 0 &&
       table({ caption: 'What the site missed', columns, rows: faults.slice(0, rowsMax), key: (p) => faults.indexOf(p) }),

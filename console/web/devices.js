@@ -2,46 +2,26 @@
 import * as acts from './acts.js';
 import { alarmList, loadAlarms } from './alerts.js';
 import * as detectors from './detectors.js';
+import { alarming, alarmMark, deviceState, ownState, valueAge } from './device_state.js';
 import { downloadWithTimes } from './download.js';
 import * as entries from './entries.js';
 import { doorRules, limitLines, limitList } from './limits.js';
 import { listBody } from './list.js';
 import * as logbook from './logbook.js';
 import { addQuietMeters, idOf, liveMeters } from './meters.js';
-import { mutedMark, muteList } from './mutes.js';
+import { muteList } from './mutes.js';
 import { beside } from './rooms.js';
 import * as sent from './sent.js';
 import * as series from './series.js';
 import { siteTime } from './site_time.js';
-import { isDown, stateMark } from './sources.js';
+import { isDown } from './sources.js';
 import { chartLink } from './thermometers.js';
 import { keyText, siteName } from './names.js';
 import { ago, commands, duration, facts, h, link, number, status, time, timeNote, useZone, word } from './ui.js';
 import * as use from './use.js';
-import {
-  alarmLevel,
-  chartable,
-  devicePlace,
-  deviceTitle,
-  fieldOf,
-  isDoor,
-  isMinor,
-  plainCondition,
-  presentValues,
-  shown,
-} from './values.js';
+import { chartable, devicePlace, deviceTitle, fieldOf, isDoor, isMinor, presentValues, shown } from './values.js';
 
-const valuesMax = 6,
-  dayMs = 864e5,
-  alarmFields = ['smoke', 'gas', 'carbon_monoxide', 'water_leak', 'tamper'];
-const states = {
-  ok: ['ok', 'OK'],
-  learning: ['ok', 'Learning'],
-  site_away: ['ok', 'Site away'],
-  site_silent: ['warning', 'Site silent'],
-  silent: ['warning', 'Silent'],
-  offline: ['warning', 'Offline'],
-};
+const valuesMax = 6;
 const meanings = {
   learning: 'Its rhythm is known after a day and ten events. Until then it may be quiet for at least a day.',
   site_away: 'Its site is offline, behind or cannot hear its devices, so nothing is known about it now.',
@@ -49,40 +29,14 @@ const meanings = {
   offline: 'Its hub, or its own last will, says that it is not connected.',
   silent: 'It has been quiet for longer than its rhythm allows, while its site was delivering.',
 };
-const levelOfAlarms = (d) => alarmLevel(...d.alarms.map((a) => a.title));
-function ownState(d) {
-  if (d.alarms.length) return status(levelOfAlarms(d), [...new Set(d.alarms.map((a) => plainCondition(a.title)))].join(', '));
-  const beyond = states[d.state][0] === 'ok' && d.values.find((v) => v.beyond)?.beyond;
-  if (beyond) return status('warning', `${plainCondition(beyond)}, no alarm yet`);
-  if (states[d.state][0] === 'ok' && d.values.some((v) => v.missing)) return status('warning', 'Value missing');
-  return stateMark(...states[d.state], 'watcher');
-}
-const state = (d) => [ownState(d), d.mutes.length > 0 && [' ', mutedMark()]];
-export { state as deviceState };
 const limit = (d) => (d.exempt ? 'Exempt' : d.silent_after_ms && duration(d.silent_after_ms));
 function battery(d) {
   const percent = d.battery_percent === null ? '' : `${number(d.battery_percent)} %`;
   return d.battery_low ? status('warning', percent ? `Low, ${percent}` : 'Low') : percent;
 }
 
-const isAlarmEvent = (v) => v.field === 'event' && ['forced', 'held_open', 'duress', 'tamper'].includes(v.value);
-
-// The value that has raised one of the device's open alarms, or is beyond a limit that has yet to raise one.
-export const alarming = (d, v) =>
-  Boolean(v.beyond) ||
-  (v.value === true && alarmFields.includes(v.field)) ||
-  (d.alarms.length > 0 &&
-    (isAlarmEvent(v) || d.detectors.some((one) => one.state === 'on' && [v.field, v.name].includes(one.field))));
-export const alarmMark = (d, v, text) =>
-  status(v.field === 'tamper' ? 'warning' : alarmFields.includes(v.field) ? 'critical' : levelOfAlarms(d), text);
 const ordered = (d, values = presentValues(d)) =>
   values.toSorted((a, b) => alarming(d, b) - alarming(d, a) || isMinor(a) - isMinor(b));
-
-// A value has its age beside it, unless it is the device's present word.
-export function valueAge(d, v, now) {
-  const isOld = v.missing || isDown('watcher') || d.last_ms - v.time_ms > dayMs;
-  return isOld && [', ', ago(v.event_ms, now)];
-}
 
 function reading(d, v, now) {
   const name =
@@ -126,7 +80,7 @@ const filters = {
 };
 const columns = (now, ofOneSite) => [
   { id: 'name', name: 'Device', sort: true, narrow: 'main', cell: (d) => nameCell(d, ofOneSite) },
-  { id: 'urgency', name: 'State', sort: true, descending: true, narrow: 'side', cell: state },
+  { id: 'urgency', name: 'State', sort: true, descending: true, narrow: 'side', cell: deviceState },
   { name: 'Latest values', narrow: 'wide', cell: (d) => readings(d, now) },
   { id: 'battery', name: 'Battery', num: true, sort: true, ascending: true, cell: battery },
   { id: 'seen', name: 'Last event', num: true, sort: true, cell: (d) => ago(d.last_ms, now) },
@@ -167,7 +121,7 @@ export function deviceTable(data, context, site) {
       filters: Object.fromEntries(useful),
       key: (d) => d.key,
       none,
-      columns: (query.show === 'detectors' ? detectors.columns : columns)(data.now_ms, site, { state, nameCell }),
+      columns: (query.show === 'detectors' ? detectors.columns : columns)(data.now_ms, site, { state: deviceState, nameCell }),
       sources: data.watched ? ['watcher'] : [],
       sheet: downloadWithTimes(site ? `devices-${site}` : 'devices', fetchSheet, redraw),
     }),
@@ -317,7 +271,7 @@ function details(data, context) {
     h(
       'p',
       { class: 'lead' },
-      (d.state !== 'learning' || d.values.some((v) => v.missing || v.beyond) || isDown('watcher')) &&
+      (d.state !== 'learning' || d.values.some((v) => v.missing || (v.beyond && !d.alarms.length)) || isDown('watcher')) &&
         !isJustAlarmed &&
         ownState(d.alarms.length ? { ...d, alarms: [], values: d.values.filter((v) => v.missing) } : d),
       d.state !== 'learning' && meanings[d.state] && `. ${meanings[d.state]}`,

@@ -1,6 +1,6 @@
 // The logbook of all doors of a building.
 import * as logbook from './logbook.js';
-import { doorQuestions, doubt, loadSite, siteTitle } from './sites.js';
+import { doorQuestions, doubt, loadSite, siteTitle } from './site.js';
 import { h, link, useZone } from './ui.js';
 
 export async function load({ name, query }, api) {

@@ -44,7 +44,7 @@ export async function load({ name, query }, api, device) {
   if (search?.id !== id) {
     const filter = {
       key: device ?? searchedKey(query.key),
-      with_parts: device && 1,
+      one_device: device && 1,
       text: query.text,
       by: 'event_time',
       ...periodOf(query),

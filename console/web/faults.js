@@ -17,8 +17,8 @@ export const classes = {
 /** @param {{class: keyof typeof classes}} one */
 export const classMark = (one) => status(classes[one.class][0], classes[one.class][1]);
 
-/** @param {string} text */
-export const withCode = (text) => text.split('`').map((part, i) => (i % 2 ? h('code', {}, part) : part));
+/** @param {string | undefined} text */
+export const withCode = (text) => text?.split('`').map((part, i) => (i % 2 ? h('code', {}, part) : part));
 
 /**
  * The flow knows of a dead service at once. The alert about its lag takes five minutes.

@@ -1,4 +1,5 @@
 // The flow: sites, topics, queries, services, connectors and the lake, with what has a fault and what may be stale.
+import { withCode } from './faults.js';
 import { layOut } from './flow_layout.js';
 import { isDown, none } from './sources.js';
 import { commands, count, duration, field, h, label, link, links, plural, rate, status, word } from './ui.js';
@@ -97,7 +98,7 @@ function problem(part, flow) {
     'li',
     { 'data-key': part.id },
     status(part.state === 'fault' ? 'critical' : 'warning', linkTo(part, capitalised(titleOf(part)))),
-    h('span', {}, part.reason),
+    h('span', {}, withCode(part.reason)),
     stale.length > 0 && h('span', { class: 'muted' }, `May be stale: ${firstOf(stale)}`),
   );
 }

@@ -1,5 +1,6 @@
 // The connectors of edgelog-connect and the queries of edgelog-streams.
 import { eventTable } from './events.js';
+import { withCode } from './faults.js';
 import { list, loader } from './list.js';
 import { none, stateMark } from './sources.js';
 import { commands, count, facts, h, heading, label, link, links, rate, section, status, time, word } from './ui.js';
@@ -46,7 +47,7 @@ const jobList = (data, context, { title, program, name, from, to }) =>
           sort: true,
           cell: (job) => (job.dead_letters ? link('losses', '', count(job.dead_letters), { text: job.name }) : '0'),
         },
-        { name: 'Reason', narrow: 'wide', cell: (job) => job.reason },
+        { name: 'Reason', narrow: 'wide', cell: (job) => withCode(job.reason) },
       ],
     }),
     data.silent_workers.map((worker) => h('p', { class: 'pages' }, status('warning', `No status from ${worker}`))),
@@ -72,7 +73,7 @@ const query = (q, { redraw }) =>
     'div',
     {},
     heading('queries', 'Queries', q.name),
-    h('p', { class: 'lead' }, state(q), q.reason && `: ${q.reason}`),
+    h('p', { class: 'lead' }, state(q), q.reason && [': ', withCode(q.reason)]),
     facts([
       ['Since', time.date(q.since_ms)],
       ['Input', links('topics', q.inputs)],

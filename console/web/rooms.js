@@ -1,5 +1,5 @@
 // A building's temperatures as a table. The console decides what each is. Cold rooms stand first, and raise no alarm.
-import { alarming, alarmMark, deviceState, valueAge } from './devices.js';
+import { alarming, alarmMark, deviceState, valueAge } from './device_state.js';
 import { listDownload } from './sheet.js';
 import { ago, h, link, plural, section, status, table, tenths } from './ui.js';
 import { deviceTitle, isMinor, presentValues, shown } from './values.js';
@@ -31,6 +31,12 @@ export const beside = (d, temperature, field) =>
   (numbers(d, 'temperature_c').length === 1 ? d.values.find((v) => v.field === field) : undefined);
 
 export const byText = (a, b) => a.localeCompare(b, undefined, { numeric: true });
+
+// Pairs of a room and its items. As for the console, "lobby" is "Lobby".
+export const byRoom = (items, roomOf) =>
+  [...Map.groupBy(items, (one) => roomOf(one).toLowerCase()).values()]
+    .map((some) => [roomOf(some[0]), some])
+    .sort(([a], [b]) => !a - !b || byText(a, b));
 
 // The latest values that make one of the console's temperatures, each with its `device`.
 export const sensorsOf = ({ sensors }, devices) =>
@@ -70,8 +76,10 @@ function measured(id, name) {
 
 const nameOf = (row) => `${row.room} ${row.is_room ? '' : row.title}`.trim();
 const byName = (a, b) => byText(nameOf(a), nameOf(b));
+// A phone has no room for the column with the age.
+const ageIfOld = (ms, now) => now - ms > freshMs && [', ', ago(ms, now)];
 const sensorState = (v) => [
-  h('span', { class: 'muted' }, valueAge(v.device, v, Date.now())),
+  h('span', { class: 'muted' }, valueAge(v.device, v, Date.now()) || ageIfOld(v.event_ms, Date.now())),
   (!['ok', 'learning'].includes(v.device.state) || v.device.mutes.length > 0) && [' ', deviceState(v.device)],
 ];
 
@@ -145,10 +153,7 @@ export function coldRooms(listed, now) {
     h(
       'li',
       {},
-      rowLink(row, [
-        h('span', { class: 'muted' }, row.title, now - row.event_ms > freshMs && [', ', ago(row.event_ms, now)]),
-        degrees(row.temperature_c),
-      ]),
+      rowLink(row, [h('span', { class: 'muted' }, row.title, ageIfOld(row.event_ms, now)), degrees(row.temperature_c)]),
       status('warning', `${degrees(-row.difference)} below setpoint`),
       row.sensors.length > 1 && h('span', { class: 'muted' }, `Mean of ${row.sensors.map(sensorTitle).join(', ')}`),
       row.sensors.every((v) => !['ok', 'learning'].includes(v.device.state)) && deviceState(row.sensors[0].device),

@@ -4,14 +4,14 @@ import { alarmList, labelText, loadAlarms } from './alerts.js';
 import { follow } from './background.js';
 import * as compare from './compare.js';
 import * as coverage from './coverage.js';
-import { alarming, alarmMark, deviceState, valueAge } from './devices.js';
+import { alarming, alarmMark, deviceState, valueAge } from './device_state.js';
 import { faultList, withCode } from './faults.js';
 import { list, loader } from './list.js';
 import * as meters from './meters.js';
 import * as temperatures from './rooms.js';
 import * as thermometers from './thermometers.js';
 import { mutedMark, muteList } from './mutes.js';
-import { siteName } from './names.js';
+import { doorQuestions, doubt, loadSite, siteTitle } from './site.js';
 import { doubtOf, lastSeen, none, stateMark } from './sources.js';
 import { ago, commands, count, h, heading, label, link, number, plural, section, status, table, word } from './ui.js';
 import { devicePlace, deviceTitle, isDoor, isMinor, plainTitle, presentValues, shown } from './values.js';
@@ -30,18 +30,6 @@ const leading = [
   'event',
   'power_w',
 ];
-
-export const unseen = (site) =>
-  Object.assign(
-    new Error(
-      `Either “${site}” is not one of its sites, or there is no such site. Alarms may be open there. ` +
-        'Ask your operator for access.',
-    ),
-    { status: 404, title: 'This login cannot see that site' },
-  );
-
-export const loadSite = (name, api) =>
-  api(`sites/${encodeURIComponent(name)}`).catch((error) => Promise.reject(error.status === 404 ? unseen(name) : error));
 
 const byName = { by_display_name: 1 };
 const isByUse = (sort) => ['use', '-use'].includes(sort);
@@ -89,8 +77,6 @@ const deviceProblems = (s) =>
   [s.silent_devices > 0 && `${count(s.silent_devices)} silent`, s.low_batteries > 0 && `${count(s.low_batteries)} low on battery`]
     .filter(Boolean)
     .join(', ');
-
-export const siteTitle = (s) => siteName(s.name, s.labels);
 
 // What its title leaves out. Commands and keys need the site's own name.
 function otherLabels(s) {
@@ -164,28 +150,27 @@ function device(d, now, withRoom) {
 }
 
 function rooms({ devices, matching, watched }, site, now) {
-  const byRoom = new Map();
-  for (const d of devices
+  const others = devices
     .filter((one) => !temperatures.isOnlyClimate(one))
-    .toSorted((a, b) => deviceTitle(a).localeCompare(deviceTitle(b), undefined, { numeric: true })))
-    byRoom.set(d.room, [...(byRoom.get(d.room) ?? []), d]);
-  const names = [...byRoom.keys()].sort((a, b) => !a - !b || a.localeCompare(b, undefined, { numeric: true }));
+    .sort((a, b) => temperatures.byText(deviceTitle(a), deviceTitle(b)));
   return [
     h(
       'div',
       { class: 'rooms' },
-      names.map((room) =>
-        h(
-          'div',
-          { class: room ? 'room' : 'room unplaced', 'data-key': room },
-          h('h3', {}, room || 'Not in a room yet'),
+      temperatures
+        .byRoom(others, (d) => d.room)
+        .map(([room, own]) =>
           h(
-            'ul',
-            {},
-            byRoom.get(room).map((d) => device(d, now)),
+            'div',
+            { class: room ? 'room' : 'room unplaced', 'data-key': room },
+            h('h3', {}, room || 'Not in a room yet'),
+            h(
+              'ul',
+              {},
+              own.map((d) => device(d, now)),
+            ),
           ),
         ),
-      ),
     ),
     h(
       'p',
@@ -218,20 +203,6 @@ const agents = (s) =>
     ],
   });
 
-// Silence must not pass for good news.
-export function doubt(s) {
-  if (!s.watched) return 'Alarms are not watched now. Tell your operator.';
-  if (s.state !== 'online' && s.state !== 'closed')
-    return `Its link is not working as it should (${label(s.state).toLowerCase()}), so alarms and values may be late.`;
-  return s.serving.some((a) => a.problems.length) && 'Its agent reports a problem, so alarms and values may be missing.';
-}
-
-export const doorQuestions = {
-  entries: 'Who entered or was refused?',
-  open: 'Which door stood open?',
-  forced: 'Which door was forced?',
-  night: 'What happened at night?',
-};
 const doors = (site) =>
   section(
     'Doors',

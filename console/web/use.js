@@ -5,7 +5,7 @@ import { download } from './download.js';
 import { totalButtons } from './meter_forms.js';
 import { archivedMeters, idOf, knownMeters, liveMeters, nameOf, quantities, remarkOf, totalName } from './meters.js';
 import { picker } from './period.js';
-import { loadSite, siteTitle } from './sites.js';
+import { loadSite, siteTitle } from './site.js';
 import { choices, h, link, menu, status, table, useZone } from './ui.js';
 import { notes } from './use_notes.js';
 import { percent, summary } from './use_summary.js';

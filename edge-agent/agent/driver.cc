@@ -247,6 +247,7 @@ Run Driver::take_gathered(const InsertEvents& op) {
 void Driver::hand_in(CommitWork work) {
   ASSERT(!under_way_);
   under_way_ = true;
+  work.origin_form = origin_form_;
   ports_.log.commit(std::move(work), [this, alive = alive_](CommitDone done) {
     if (*alive) committed(std::move(done));
   });

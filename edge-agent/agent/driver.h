@@ -232,6 +232,7 @@ class Driver {
   std::vector<Gathered> gathered_;                         // by stream id
   std::optional<CommitWork> failed_;                       // payloads of a transaction that will be handed out again
   bool under_way_ = false;
+  std::optional<uplink::OriginForm> origin_form_;  // see CommitWork
   std::vector<Waiting> waiting_, waiting_under_way_;
   std::map<std::string, Inlet*, std::less<>> inputs_;
   std::map<std::string, StreamId, std::less<>> streams_;

@@ -253,6 +253,7 @@ bool Driver::question_answered(const uplink::SiteList& list) {
   for (const uplink::Erasure& deletion : list.deletions)
     if (deletion.at <= list.gateway_time) deletions[deletion.topic] = deletion.at;
   core_.topics_deleted(deletions);
+  origin_form_ = list.origin_form;
   if (list.assembled) queue_.listed(*list.assembled);
   return true;
 }

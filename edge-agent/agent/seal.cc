@@ -65,7 +65,7 @@ void Sealer::begin(const BatchRow& row) {
   ASSERT(row.last >= row.first);
   builder_.reset();
   earliest_ = latest_ = WallMillis{-1};
-  origin_ = uplink::encode(uplink::OriginMark{row.origin, row.first});
+  origin_ = uplink::encode(uplink::OriginMark{row.origin, row.first}, origin_form_);
 }
 
 // A message that had waited at its server has its own lower bound, or none. That is of no use without an upper one.

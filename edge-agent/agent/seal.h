@@ -7,6 +7,7 @@
 #include "common/base/bytes.h"
 #include "common/base/result.h"
 #include "common/record/builder.h"
+#include "common/uplink/origin_form.h"
 #include "edge-agent/agent/run.h"
 #include "edge-agent/core/effects.h"
 
@@ -35,6 +36,7 @@ class Sealer {
   explicit Sealer(record::Codec codec = record::Codec::gzip, LoneEvents lone = LoneEvents::plain)
       : codec_(codec), lone_(lone) {}
 
+  void set_origin_form(uplink::OriginForm form) { origin_form_ = form; }
   // The batch of row.first to row.last; `parts` in order, without a hole in that range. Code::corrupt if they
   // do not have it.
   Result<Buffer> seal(const BatchRow& row, std::span<const RunPart> parts, const Marking& marking);
@@ -55,6 +57,7 @@ class Sealer {
 
   record::Codec codec_;
   LoneEvents lone_;
+  uplink::OriginForm origin_form_ = uplink::OriginForm::binary;
   record::BatchBuilder builder_;
   record::Compressor compressor_;
   record::Scratch scratch_;

@@ -80,12 +80,19 @@ bool numbers_alike(const SourceRule& a, const SourceRule& b) {
          a.lost == b.lost;
 }
 
+// Those of a shipped mapping are as safe in its extension, and a new version may add one under a running bundle.
+bool has_own_identities(const Mapping& mapping) {
+  if (mapping.identities.empty() || mapping.extends.empty()) return !mapping.identities.empty();
+  const auto base = read_bundle_mapping({}, mapping.extends, "");
+  return !base || base->identities != mapping.identities;
+}
+
 // No trial could show these faults: a wrong number makes events look like repeats, and a confirmation is a publish.
 Status check_source(const Mapping& own, const Mapping& next, bool ships, bool is_new) {
   if (!is_new && (own.source.kind == SourceKind::ring) != (next.source.kind == SourceKind::ring))
     return refusal("whether devices get confirmations ([source] kind = \"ring\") can change only in the site's file");
   if (ships) return Ok{};
-  if (!is_new && !next.identities.empty() && next.identities != own.identities)
+  if (!is_new && next.identities != own.identities && has_own_identities(next))
     return refusal("[[identity]] can change only in the site's file, since a wrong one drops events as repeats");
   if (!is_new && next.source.kind != SourceKind::plain && !numbers_alike(own.source, next.source))
     return refusal("[source] can change only in the site's file, since a wrong number drops events as repeats");

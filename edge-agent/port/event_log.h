@@ -3,10 +3,12 @@
 // driver's thread. docs/internals/formats.md, "The agent's log", says what lies on disk.
 #include <cstdint>
 #include <functional>
+#include <optional>
 #include <vector>
 
 #include "common/base/bytes.h"
 #include "common/base/result.h"
+#include "common/uplink/origin_form.h"
 #include "edge-agent/core/effects.h"
 
 namespace edgelog::agent {
@@ -28,6 +30,8 @@ struct BatchBytes {
 struct CommitWork {
   Transaction transaction;
   std::vector<Run> runs;  // for each InsertEvents, in order
+  // What a gateway has last asked for in this run. Without one, the log seals batches in the form that it had before.
+  std::optional<uplink::OriginForm> origin_form = {};
 };
 
 struct CommitDone {

@@ -148,6 +148,7 @@ void Sites::call_concerned(Instant now, const LogChanges& changes) {
 uplink::SiteList Sites::list_for(const std::string& agent, const Site& site) {
   uplink::SiteList list;
   list.producer_memory_ms = log_.producer_memory_ms();
+  list.origin_form = uplink::OriginForm::text;
   for (const Stream& stream : site.streams)
     if (auto told = log_.tell(stream.topic, log_.partition_for(agent, stream.topic, stream.partition)))
       list.topics.push_back(std::move(*told));

@@ -6,11 +6,11 @@
 #include "common/fleet/records.h"
 #include "common/io/loop.h"
 #include "common/json/writer.h"
-#include "common/rdkafka/reader.h"
+#include "common/rdkafka/follower.h"
+#include "common/text/utf8.h"
 #include "common/uplink/names.h"
 #include "common/worker/wait.h"
 #include "lake/catalog/currency.h"
-#include "lake/catalog/follower.h"
 #include "lake/catalog/losses.h"
 #include "lake/catalog/service.h"
 #include "lake/catalog/sites_table.h"
@@ -22,19 +22,19 @@ namespace {
 
 struct SurveyClients {
   std::shared_ptr<bucket::Bucket> store;
-  Follower reports, heartbeats, gaps;
+  std::unique_ptr<rdkafka::KafkaReader> log;
   rdkafka::KafkaClient uncommitted;  // It also sees the events behind another producer's open transaction.
 };
 
 Result<SurveyClients> open_survey_clients(const lake::Settings& lake, const rdkafka::KafkaSettings& kafka) {
   const auto store = TAKE(bucket::open(lake.store));
-  auto reports = TAKE(Follower::open(kafka, std::string(fleet::sites_topic)));
-  auto heartbeats = TAKE(Follower::open(kafka, "edgelog.fleet"));
-  auto gaps = TAKE(Follower::open(kafka, std::string(uplink::gaps_topic)));
+  rdkafka::KafkaSettings own = kafka;  // The reader's other requests queue behind a fetch.
+  own.properties.emplace_back("fetch.wait.max.ms", "50");
+  own.properties.emplace_back("queued.max.messages.kbytes", "4096");
+  auto log = TAKE(rdkafka::KafkaReader::open_alone(own));
   auto uncommitted =
       TAKE(rdkafka::make_client(RD_KAFKA_CONSUMER, kafka, {}, {{"isolation.level", "read_uncommitted"}}, {}));
-  return SurveyClients{bucket::with_retries(store), std::move(reports), std::move(heartbeats), std::move(gaps),
-                       std::move(uncommitted)};
+  return SurveyClients{bucket::with_retries(store), std::move(log), std::move(uncommitted)};
 }
 
 struct SurveyedTable {
@@ -70,15 +70,15 @@ class Survey {
                std::min(Duration{lake.commit_every.value() * 5}, seconds(300))) {
     for (const std::string& topic : lake.topics) tables_.push_back({topic});
   }
-  Status usable() {
-    TRY(clients_.reports.log().usable());
-    TRY(clients_.gaps.log().usable());
-    return clients_.heartbeats.log().usable();
-  }
+  Status usable() const { return clients_.log->usable(); }
   Status run_round();
   std::string json(const std::string& catalog) const;
 
  private:
+  static constexpr Duration stall_max = seconds(5);
+  using TakeKeyed = std::function<void(std::string_view key, const rdkafka::Record& record)>;
+
+  Status catch_up(rdkafka::Follower& topic, const TakeKeyed& take);
   bucket::Limits limits() const { return {seconds(30), &stop_}; }
   Status note_reports();
   Status note_claims();
@@ -96,7 +96,11 @@ class Survey {
   fleet::Completeness fleet_;
   Losses losses_;
   UnheardTable unheard_;
-  std::int64_t gap_starts_ = 0;
+  // An agent that a restore has taken from the first two topics still has to hold back complete_until.
+  rdkafka::Follower reports_{std::string(fleet::sites_topic), stall_max, [] {}};
+  rdkafka::Follower heartbeats_{std::string(uplink::fleet_topic), stall_max, [] {}};
+  rdkafka::Follower gaps_{std::string(uplink::gaps_topic), stall_max, [this] { are_gaps_new_ = true; }};
+  bool are_gaps_new_ = true;
   bool may_read_gaps_ = true;
   SitesTable sites_;
   std::vector<SurveyedTable> tables_;
@@ -108,8 +112,15 @@ class Survey {
   Instant next_store_{};
 };
 
+Status Survey::catch_up(rdkafka::Follower& topic, const TakeKeyed& take) {
+  const auto take_keyed = [&](const rdkafka::Record& record) {
+    if (record.key && text::is_utf8(*record.key)) take(*record.key, record);
+  };
+  return topic.read_on(*clients_.log, take_keyed, stop_);
+}
+
 Status Survey::note_reports() {
-  return clients_.reports.catch_up(stop_, [&](std::string_view key, const rdkafka::Record& record) {
+  return catch_up(reports_, [&](std::string_view key, const rdkafka::Record& record) {
     fleet_.take_site_record(key, record.value);
     unheard_.take_site_record(key, record.value.value_or(""));
   });
@@ -117,8 +128,8 @@ Status Survey::note_reports() {
 
 Status Survey::note_claims() {
   TRY(note_reports());
-  TRY(clients_.heartbeats.catch_up(
-      stop_, [&](std::string_view key, const rdkafka::Record& record) { fleet_.take(key, record.value); }));
+  TRY(catch_up(heartbeats_,
+               [&](std::string_view key, const rdkafka::Record& record) { fleet_.take(key, record.value); }));
   TRY(note_reports());  // Now it has each period that those heartbeats rely on.
   TRY(note_gaps());
   if (unproved_.size() == Currency::rounds_max) unproved_.pop_back();
@@ -128,8 +139,8 @@ Status Survey::note_claims() {
 
 // The gaps are read after the heartbeats, so they include each one that a claim relies on.
 Status Survey::note_gaps() {
-  Status read = clients_.gaps.catch_up(stop_, [&](std::string_view agent, const rdkafka::Record& record) {
-    if (std::exchange(gap_starts_, clients_.gaps.starts()) != clients_.gaps.starts()) losses_.start_again();
+  Status read = catch_up(gaps_, [&](std::string_view agent, const rdkafka::Record& record) {
+    if (std::exchange(are_gaps_new_, false)) losses_.start_again();
     fleet::AgentClaim claim;
     if (const auto known = fleet_.claims().find(agent); known != fleet_.claims().end()) claim.site = known->second.site;
     if (const auto proved = proved_.find(agent); proved != proved_.end()) claim.until = proved->second.until;
@@ -171,7 +182,7 @@ Status Survey::survey_table(SurveyedTable& table) {
   Offsets stored, ends;
   if (table.metadata)
     for (const auto& [partition, position] : table.metadata->progress.positions) stored[partition] = position.next;
-  const auto places = clients_.heartbeats.log().partitions(table.topic);
+  const auto places = clients_.log->partitions(table.topic);
   if (!places && places.error().code != Code::not_found) return places.error();
   if (places) {
     const auto found = TAKE(rdkafka::list_offsets(clients_.uncommitted.get(), *places, RD_KAFKA_OFFSET_END, 10'000));

@@ -6,9 +6,9 @@
 #include <array>
 
 #include "common/text/numbers.h"
-#include "lake/requests/json_tree.h"
-#include "lake/requests/request.h"
+#include "erase/request/request.h"
 #include "lake/rows/results.h"
+#include "lake/values/json_tree.h"
 
 namespace edgelog::lake {
 namespace {

@@ -10,8 +10,8 @@ Result<History> read_archive(Cluster& cluster, const Search& search, Prefer pref
   lake::Selection selection = selection_of(search);
   selection.keys.clear();
   for (const auto& [key, one] : series) selection.keys.push_back(key);
-  auto history = History::open(cluster, search.topic, std::move(selection), prefer);
-  if (!history) return history;
+  auto history = History::open(cluster, search.topic, std::move(selection), prefer, QueryResults::included);
+  if (!history || history->archive().has_results()) return history;
   std::vector<std::string> fields;
   if (series.size() > 1) fields = {series.begin()->second.field()};
   TRY(visit_numbers(history->archive(), fields, [&series](const ArchivedNumber& number) {
@@ -32,6 +32,8 @@ Status ChartReading::begin(std::vector<Range>& ranges) {
     history = read_archive(cluster_, search_, Prefer::log, series_);
   }
   if (!history) return history.error();
+  // Only the record that is made of a result's row has its key.
+  if (history->archive().has_results()) return look_back_.open(cluster_, search_, ranges, {});
   look_back_.keep_to_log(ranges);
   history->archive().leave_to_log(ranges);
   look_back_.adopt(cluster_, search_, *history);

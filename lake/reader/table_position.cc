@@ -2,8 +2,8 @@
 
 #include "common/refill/lost_reads.h"
 #include "common/refill/resume.h"
+#include "erase/request/request.h"
 #include "lake/reader/batches.h"
-#include "lake/requests/request.h"
 #include "ops/kafka/epochs.h"
 
 namespace edgelog::ops {

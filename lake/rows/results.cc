@@ -4,13 +4,11 @@
 
 #include "common/text/base64.h"
 #include "common/text/event_columns.h"
-#include "common/text/relayed.h"
+#include "common/text/results.h"
 #include "lake/rows/fixed_columns.h"
 
 namespace edgelog::lake {
 namespace {
-
-constexpr std::string_view window_member = R"({"window_start_ms":)";
 
 bool is_text_field(const Column& column, std::string_view field) {
   return column.field == field && column.type == Type::text;
@@ -25,49 +23,32 @@ std::string_view text_in(const Rows& rows, std::size_t column, std::size_t row) 
   return cell ? rows.columns[column].text(*cell) : std::string_view();
 }
 
+// Of several with this name, the last counts.
+std::string_view last_header_of(const Event& event, std::string_view wanted) {
+  std::string_view found;
+  for (const auto& [name, value] : event.headers)
+    if (name == wanted) found = value.value_or("");
+  return found;
+}
+
 // A row is found again by its event_time, so one that states another time than its window's cannot be replaced.
-std::optional<QueryResult> relayed_result_in(const Event& event, std::string_view header) {
-  const auto relayed = text::read_relay_header(header);
-  if (!relayed || !event.value) return std::nullopt;
-  std::string_view clock, time;
-  for (const auto& [name, value] : event.headers) {
-    if (name == text::TimeHeaders::clock_name) clock = value.value_or("");
-    if (name == text::TimeHeaders::time_name) time = value.value_or("");
-  }
-  if (text::event_times(relayed->window_ms, {clock, time, {}}).event_time != relayed->window_ms) return std::nullopt;
-  return QueryResult{.query = relayed->id,
-                     .window_ms = relayed->window_ms,
-                     .replaces = relayed->row == 0,
-                     .retracted = event.value->ends_with(R"(,"retracted":true})"),
-                     .relayed = true};
+bool can_be_replaced(const Event& event, const text::WindowResult<std::string_view>& result) {
+  if (!result.relayed) return result.window_ms != -1 && text::is_utf8(result.query);
+  const text::TimeHeaders times{last_header_of(event, text::TimeHeaders::clock_name),
+                                last_header_of(event, text::TimeHeaders::time_name)};
+  return text::event_times(result.window_ms, times).event_time == result.window_ms;
 }
 
 }  // namespace
 
 std::optional<QueryResult> result_in(const Event& event) {
-  std::string_view query, writer, row, relay;
-  bool is_early = false;
-  for (const auto& [name, value] : event.headers) {
-    if (name == "edgelog.query") query = value.value_or("");
-    if (name == "edgelog.writer") writer = value.value_or("");
-    if (name == "edgelog.row") row = value.value_or("");
-    if (name == "edgelog.early") is_early = true;
-    if (name == text::relay_header) relay = value.value_or("");
-  }
-  const bool has_window = !query.empty() && event.value && event.value->starts_with(window_member);
-  if (!has_window && !relay.empty())
-    if (const auto relayed = relayed_result_in(event, relay)) return relayed;
-  if ((query.empty() && writer.empty()) || !event.value) return std::nullopt;
-  QueryResult result{query.empty() ? writer : query};
-  if (!text::is_utf8(result.query)) return std::nullopt;
-  if (!has_window) return result;
-  const auto start = text::number_in<std::int64_t>(event.value->substr(window_member.size()), INT64_MIN);
-  if (!text::is_calendar_time(start) || start == -1) return result;
-  result.window_ms = start;
-  result.replaces = text::number_in<std::uint32_t>(row) == 0;
-  result.retracted = event.value->ends_with(R"(,"retracted":true})");
-  result.preliminary = is_early && event.value->ends_with(R"(,"final":false})");
-  return result;
+  if (!event.value || event.headers.empty()) return std::nullopt;
+  const auto header = [&](std::string_view name) { return last_header_of(event, name); };
+  if (const auto read = text::read_result(*event.value, header); read && can_be_replaced(event, *read))
+    return QueryResult{read->query, read->window_ms, read->row == 0, read->retracted, read->preliminary, read->relayed};
+  std::string_view query = header(text::query_header);
+  if (query.empty()) query = header("edgelog.writer");
+  return query.empty() || !text::is_utf8(query) ? std::nullopt : std::optional(QueryResult{query});
 }
 
 std::string key_cell(std::string_view key) {

@@ -20,7 +20,7 @@ struct QueryResult {
   bool replaces = false;     // It is the first row of its key and window, or their retraction.
   bool retracted = false;    // This and the next are only for a window.
   bool preliminary = false;  // The window is still open, and the query will write the result again.
-  bool relayed = false;      // See common/text/relayed.h.
+  bool relayed = false;      // See common/text/results.h.
 };
 
 // Returns nothing for a record that does not say that a query wrote it.
@@ -38,6 +38,8 @@ class ResultColumns {
   bool has_query_header(const Rows& rows, std::size_t row) const;
   bool has_import_header(const Rows& rows, std::size_t row) const;
   bool has_refill_header(const Rows& rows, std::size_t row) const;
+  // Whether a correction would replace the row.
+  bool is_replaceable(const Rows& rows, std::size_t row) const { return rows.cell(query_, row).has_value(); }
   std::optional<std::int64_t> window_end_ms(const Rows& rows, std::size_t row) const;
   // The same for all rows of one query, key and window. Nothing unless the row is one that a correction would replace.
   std::optional<std::string> identity(const Rows& rows, std::size_t row) const;

@@ -8,8 +8,8 @@
 #include "common/text/readings.h"
 #include "common/text/uncertain_time.h"
 #include "common/text/utf8.h"
-#include "lake/requests/exact_numbers.h"
 #include "lake/rows/fixed_columns.h"
+#include "lake/values/exact_numbers.h"
 
 namespace edgelog::lake {
 namespace {

@@ -9,11 +9,11 @@
 #include "common/json/writer.h"
 #include "common/text/base64.h"
 #include "common/text/event_columns.h"
-#include "common/text/relayed.h"
+#include "common/text/results.h"
 #include "common/text/uncertain_time.h"
-#include "lake/requests/exact_numbers.h"
 #include "lake/rows/fixed_columns.h"
 #include "lake/rows/results.h"
+#include "lake/values/exact_numbers.h"
 
 namespace edgelog::lake {
 namespace {

@@ -2,8 +2,8 @@
 // Reads, writes and rewrites the data files of a topic's table. Nothing here commits.
 #include <functional>
 
+#include "erase/match/eraser.h"
 #include "lake/iceberg/table.h"
-#include "lake/rows/eraser.h"
 #include "lake/tables/merge_plan.h"
 
 namespace edgelog::lake {

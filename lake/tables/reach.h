@@ -4,7 +4,7 @@
 #include <map>
 #include <optional>
 
-#include "lake/rows/eraser.h"
+#include "erase/match/eraser.h"
 
 namespace edgelog::lake {
 

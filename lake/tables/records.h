@@ -5,7 +5,7 @@
 #include <vector>
 
 #include "common/bucket/bucket.h"
-#include "lake/requests/request.h"
+#include "erase/request/request.h"
 
 namespace edgelog::lake {
 

@@ -7,8 +7,8 @@
 #include <string>
 #include <vector>
 
+#include "erase/request/request.h"
 #include "lake/iceberg/table.h"
-#include "lake/requests/request.h"
 #include "lake/rows/row_maker.h"
 #include "lake/tables/data_files.h"
 

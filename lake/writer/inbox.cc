@@ -34,7 +34,7 @@ std::string lacking_right() {
 }  // namespace
 
 void Inbox::forget() {
-  next_.clear();
+  topic_.start_again();
   in_log_.clear();
   replies_.clear();
   description_.clear();
@@ -52,22 +52,14 @@ Status Inbox::load_stored() {
 }
 
 Result<bool> Inbox::catch_up() {
-  const auto ends = log_.ends(erasures_topic);
-  if (!ends && ends.error().code == Code::not_found) {
-    forget();
-    return false;
-  }
-  if (!ends && ends.error().code == Code::denied) return Error{Code::io, lacking_right()};
-  if (!ends) return ends.error();
-  SideReader::Spans spans;
-  for (const auto& [partition, range] : *ends) {
-    const std::int64_t from = next_[partition] > range.end ? range.first : std::max(next_[partition], range.first);
-    if (from < range.end) spans[partition] = {from, range.end};
-  }
-  TRY(log_.read(erasures_topic, spans, [&](std::int32_t, const rdkafka::Record& record) { take(record); }));
-  for (const auto& [partition, range] : *ends) next_[partition] = range.end;
+  const Status read = log_.follow(topic_, [this](const rdkafka::Record& record) {
+    take(record);
+    has_news_ = true;
+  });
+  if (!read && read.error().code == Code::denied) return Error{Code::io, lacking_right()};
+  TRY(read);
   TRY(update_store());
-  return !spans.empty();
+  return std::exchange(has_news_, false);
 }
 
 void Inbox::take(const rdkafka::Record& record) {
@@ -133,7 +125,7 @@ Status Inbox::reply(const std::string& id, Reply reply) {
 // The description goes last, so that whoever has read it has also read the requests. It is written at least once,
 // since only that shows whether this login could reply.
 Status Inbox::fill_log(const Description& description) {
-  if (next_.empty()) return Ok{};
+  if (!topic_.has_topic()) return Ok{};
   for (const auto& [id, request] : requests_) {
     if (in_log_.contains(id)) continue;
     Request again = request;

@@ -7,8 +7,9 @@
 #include <string>
 
 #include "common/bucket/bucket.h"
+#include "common/rdkafka/follower.h"
 #include "common/rdkafka/writer.h"
-#include "lake/requests/request.h"
+#include "erase/request/request.h"
 #include "lake/writer/side_reader.h"
 
 namespace edgelog::lake {
@@ -45,13 +46,14 @@ class Inbox {
   SideReader& log_;
   bucket::Bucket& store_;
   bucket::Limits limits_;
-  std::map<std::int32_t, std::int64_t> next_;  // It is empty while there is no topic.
+  rdkafka::Follower topic_{erasures_topic, seconds(30), [this] { forget(); }};
   std::map<std::string, Request> requests_;
   std::set<std::string> in_log_, in_store_;       // Their ids.
   std::set<std::string> replies_;                 // Their keys.
   std::string description_;                       // As the log has it.
   std::unique_ptr<rdkafka::KafkaWriter> writer_;  // It is open while its writes succeed.
   std::string denial_;
+  bool has_news_ = false;  // since the last catch_up() that succeeded
 };
 
 }  // namespace edgelog::lake

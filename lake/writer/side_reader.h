@@ -5,7 +5,7 @@
 #include <map>
 #include <memory>
 
-#include "common/rdkafka/reader.h"
+#include "common/rdkafka/follower.h"
 #include "common/refill/resume.h"
 #include "lake/iceberg/metadata.h"
 #include "lake/tables/reach.h"
@@ -34,6 +34,10 @@ class SideReader {
   using Spans = std::map<std::int32_t, std::pair<std::int64_t, std::int64_t>>;
   Status read(const std::string& topic, Spans spans,
               const std::function<void(std::int32_t partition, const rdkafka::Record&)>& visit);
+
+  Status follow(rdkafka::Follower& topic, const rdkafka::Follower::Take& take) {
+    return topic.read_on(*reader_, take, *stop_);
+  }
 
   Status usable() const { return reader_->usable(); }
 

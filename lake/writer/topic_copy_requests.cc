@@ -6,7 +6,7 @@
 #include "common/io/loop.h"
 #include "common/text/iso8601.h"
 #include "common/text/job_warning.h"
-#include "lake/requests/versions.h"
+#include "erase/request/versions.h"
 #include "lake/rows/fixed_columns.h"
 #include "lake/writer/topic_copy.h"
 

@@ -114,6 +114,13 @@ Result<Session> Sessions::by_saved_token(std::string_view token, Instant now) {
   return user_has_changed();
 }
 
+std::optional<Session> Sessions::valid_at(std::string_view token, Instant known_at, Instant now) {
+  if (saved_ && SavedSessions::is_saved(token) && !saved_->open(token)) return std::nullopt;
+  const Lock lock(mutex_);
+  const Kept* const kept = find_current(key_of("token", token), known_at);
+  return kept != nullptr && now < kept->began + lifetime ? std::optional(kept->session) : std::nullopt;
+}
+
 Status Sessions::log_out(std::string_view token) {
   if (saved_ && SavedSessions::is_saved(token)) TRY(saved_->remove(token));
   const Lock lock(mutex_);

@@ -1,7 +1,7 @@
 #pragma once
 // The people who are logged in. A broker does not tell when a password changes, so a session keeps its password in
 // memory and logs in again every 20 seconds. A session that the brokers have not confirmed for 50 seconds shows
-// nothing. It lasts 12 hours, unless it is one of the SavedSessions. Any thread.
+// nothing newer. It lasts 12 hours, unless it is one of the SavedSessions. Any thread.
 //
 // Errors are those of ops/kafka/people.h, and Code::full if the client has to wait.
 #include <condition_variable>
@@ -44,6 +44,8 @@ class Sessions {
   // The same for a token that lasts through restarts. Code::locked unless the person is a viewer or a caretaker.
   Result<std::string> issue_saved_token(const Session& session, Instant now);
   Result<Session> by_token(std::string_view token, Instant now);
+  // The token's session, if it could have seen what was known at `known_at`. It does not ask the brokers.
+  std::optional<Session> valid_at(std::string_view token, Instant known_at, Instant now);
   Status log_out(std::string_view token);
   // Checks the session ahead of time, if its `renew_at` has come, so that its next request need not. A refusal ends it.
   // Returns when to call again, which is later than `now`.

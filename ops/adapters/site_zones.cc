@@ -9,7 +9,6 @@
 #include "common/fleet/records.h"
 #include "common/text/numbers.h"
 #include "ops/adapters/zones.h"
-#include "ops/kafka/follower.h"
 #include "ops/model/building.h"
 
 namespace edgelog::ops {
@@ -52,27 +51,71 @@ std::string known_zone(const std::string& name) {
   return minutes_in_zone(name) ? name : "";
 }
 
+ClusterOptions showing_all(ClusterOptions login) {
+  login.shows = {};
+  return login;
+}
+
 }  // namespace
 
+SiteZoneFollower::SiteZoneFollower(ClusterOptions login)
+    : cluster_(showing_all(std::move(login))), follower_(cluster_, std::string(fleet::sites_topic)) {}
+
+void SiteZoneFollower::take(const EventView& record) {
+  const auto key = fleet::parse_key(record.key());
+  if (!key || (key->kind != fleet::Kind::labels && key->kind != fleet::Kind::report)) return;
+  LabelledAgent& agent = agents_[key->agent];
+  const LabelledAgent before = agent;
+  if (key->kind == fleet::Kind::labels)
+    agent.zone = zone_of(fleet::decode_labels(record.value()).value_or(fleet::Labels{}));
+  else if (const auto stored = fleet::decode_report_record(record.value()))
+    agent.site = stored->report.site;
+  has_changed_ |= agent != before;
+}
+
+// Labels belong to agents. Until an agent has reported the site with which its keys begin, its name stands for that.
+SiteZoneFollower::BySite SiteZoneFollower::zones_by_site() const {
+  BySite zones;
+  std::map<std::string, std::string> known;  // by label, since loading a zone is dear
+  for (const auto& [name, agent] : agents_) {
+    if (!known.contains(agent.zone)) known[agent.zone] = known_zone(agent.zone);
+    const std::string &site = agent.site.empty() ? name : agent.site, &zone = known[agent.zone];
+    if (!zone.empty() && (site == name || !zones.contains(site))) zones[site] = zone;
+  }
+  return zones;
+}
+
+Status SiteZoneFollower::read_on() {
+  const Reader::Visit visit = [this](const EventView& record) {
+    take(record);
+    return true;
+  };
+  TRY(cluster_.refresh());
+  Status read = follower_.read_on(visit);
+  if (!read && read.error().code == Code::corrupt) {
+    agents_.clear();
+    has_changed_ = true;
+    read = follower_.read_on(visit);
+  }
+  if (!read || !std::exchange(has_changed_, false)) return read;
+  if (BySite zones = zones_by_site(); zones != *zones_) zones_ = std::make_shared<const BySite>(std::move(zones));
+  return Ok{};
+}
+
+Result<std::shared_ptr<const SiteZoneFollower::BySite>> SiteZoneFollower::read(Duration age_max) {
+  const std::scoped_lock lock(mutex_);
+  if (asked_ == never || io::boottime_now() - asked_ >= age_max) {
+    outcome_ = read_on();
+    asked_ = io::boottime_now();
+  }
+  if (outcome_) return zones_;
+  return Error{outcome_.error().code, "cannot read the sites' time zones: " + outcome_.error().what};
+}
+
 Result<SiteZones> read_site_zones(const ClusterOptions& login) {
-  ClusterOptions options = login;
-  options.shows = {};
-  Cluster cluster(std::move(options));
-  std::map<std::string, std::string> by_agent;
-  Status read = cluster.refresh();
-  if (read)
-    read = Follower(cluster, std::string(fleet::sites_topic)).read_on([&by_agent](const EventView& record) {
-      const auto key = fleet::parse_key(record.key());
-      if (key && key->kind == fleet::Kind::labels)
-        by_agent[key->agent] = zone_of(fleet::decode_labels(record.value()).value_or(fleet::Labels{}));
-      return true;
-    });
-  if (!read) return Error{read.error().code, "cannot read the sites' time zones: " + read.error().what};
-  std::set<std::string> labels;
-  for (const auto& [agent, label] : by_agent) labels.insert(label);
+  const auto by_site = TAKE(SiteZoneFollower(login).read(Duration{}));
   SiteZones zones;
-  for (const std::string& label : labels) zones.names.insert(known_zone(label));
-  zones.names.erase("");
+  for (const auto& [site, zone] : *by_site) zones.names.insert(zone);
   return zones;
 }
 

@@ -43,7 +43,7 @@ void AlarmDevices::name(const Registry& registry, Notice& alarm) {
   Found found = find(registry, alarm);
   if (found.key.empty()) return;
   alarm.device_key = std::move(found.key);
-  alarm.device = std::move(found.given);
+  if (alarm.device.empty()) alarm.device = std::move(found.given);
 }
 
 }  // namespace edgelog::ops

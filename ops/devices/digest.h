@@ -29,6 +29,7 @@ struct Digest {
     std::int64_t last_ms = 0;
   };
   std::vector<Unheard> unheard = {};
+  std::int64_t unheard_later = 0;  // They wait for the next digest, since this one is full.
 
   bool empty() const { return silent + low_batteries + noisy + on_record == 0 && unheard.empty(); }
 };

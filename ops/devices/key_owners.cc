@@ -44,4 +44,11 @@ std::optional<std::string_view> KeyOwners::device_of(std::string_view site, std:
   return std::ranges::binary_search(found->second, hash_of_lone(key)) ? std::optional(key) : std::nullopt;
 }
 
+std::string_view KeyOwners::device_of(std::string_view site, std::string_view key, std::string_view topic,
+                                      std::span<const json::Field> fields) const {
+  if (const auto listed = device_of(site, key)) return *listed;
+  const std::size_t bytes = device_name_bytes(key.substr(std::min(key.size(), site.size() + 1)), topic, fields);
+  return bytes == 0 ? key : key.substr(0, site.size() + 1 + bytes);
+}
+
 }  // namespace edgelog::ops

@@ -3,6 +3,7 @@
 // for_each_device() does, and needs eight bytes for each device that has a slash in a key.
 #include <map>
 #include <optional>
+#include <span>
 #include <string>
 #include <vector>
 
@@ -18,6 +19,9 @@ class KeyOwners {
 
   // The start of `key` that names its device. Both have their site. Nothing: the list has no word on that key yet.
   std::optional<std::string_view> device_of(std::string_view site, std::string_view key) const;
+  // The same, but where the list has no word yet, the key's event decides as it will for the list.
+  std::string_view device_of(std::string_view site, std::string_view key, std::string_view topic,
+                             std::span<const json::Field> fields) const;
   // Whether what was set on `name`, which is `key` or stands above it, belongs to another device than that of `key`.
   bool is_foreign(std::string_view site, std::string_view name, std::string_view key) const {
     return device_of(site, key).value_or(name).size() > name.size();

@@ -46,21 +46,34 @@ const DeviceNames::OfSite& DeviceNames::of_site(std::string_view site) const {
   return found == by_site_.end() ? none : found->second;
 }
 
-// A key that the list does not have yet may be a new channel, whose first event is an alarm. So the nearest name
-// counts.
-std::string DeviceNames::text_for(std::string_view site, std::string_view key) const {
+const DeviceNames::OfSite::value_type* DeviceNames::find(std::string_view site, std::string_view key,
+                                                         std::optional<std::string_view> device) const {
   const OfSite& names = of_site(site);
-  if (names.empty() || key.size() <= site.size() || !is_key_of(site, key)) return "";
-  const std::optional<std::string_view> device = owners_.device_of(site, key);
+  if (names.empty() || key.size() <= site.size() || !is_key_of(site, key)) return nullptr;
   const std::string_view rest = key.substr(site.size() + 1);
   if (device)
-    if (const auto found = names.find(device->substr(site.size() + 1)); found != names.end())
-      return found->second.text(found->first);
-  const std::size_t shortest = device ? device->size() - site.size() - 1 : 1;
+    if (const auto found = names.find(device->substr(site.size() + 1)); found != names.end()) return &*found;
+  const std::size_t shortest = device ? std::max<std::size_t>(1, device->size() - site.size() - 1) : 1;
   for (std::size_t end = rest.size(); end != std::string_view::npos && end >= shortest; end = rest.rfind('/', end - 1))
-    if (const auto found = names.find(rest.substr(0, end)); found != names.end())
-      return found->second.text(found->first);
-  return "";
+    if (const auto found = names.find(rest.substr(0, end)); found != names.end()) return &*found;
+  return nullptr;
+}
+
+std::string DeviceNames::text_for(std::string_view site, std::string_view key) const {
+  const auto* const named = find(site, key, owners_.device_of(site, key));
+  return named ? named->second.text(named->first) : "";
+}
+
+// An event that has lost its value cannot tell, and an unnamed smoke alarm is worse than one with its neighbour's name.
+std::string DeviceNames::text_for(std::string_view site, const Event& event, std::string_view topic,
+                                  std::string_view own_name) const {
+  if (!event.key || of_site(site).empty()) return std::string(own_name);
+  json::Reader reader;
+  const Object told = Object::parse(reader, event.value ? std::string_view(*event.value) : "");
+  const auto device = told.valid() ? std::optional(owners_.device_of(site, *event.key, topic, told.fields()))
+                                   : owners_.device_of(site, *event.key);
+  const auto* const named = find(site, *event.key, device);
+  return named ? named->second.text(own_name.empty() ? named->first : own_name) : std::string(own_name);
 }
 
 }  // namespace edgelog::ops

@@ -33,8 +33,15 @@ class DeviceNames {
   const OfSite& of_site(std::string_view site) const;
   // The text() of the device that sends under this key, or nothing if it has no name and no room.
   std::string text_for(std::string_view site, std::string_view key) const;
+  // The same for the device of this event, which may be its first. With `own_name`, that stands in for a given one.
+  std::string text_for(std::string_view site, const Event& event, std::string_view topic,
+                       std::string_view own_name = {}) const;
 
  private:
+  // Without `device`, it takes the nearest name above the key.
+  const OfSite::value_type* find(std::string_view site, std::string_view key,
+                                 std::optional<std::string_view> device) const;
+
   std::map<std::string, OfSite, std::less<>> by_site_;
   KeyOwners owners_;
   std::size_t size_ = 0;

@@ -34,12 +34,16 @@ bool runs_queries(const Rights& rights) {
          });
 }
 
-bool is_login_of_program(const Rights& rights) {
-  return rights.contains(command_right(std::string(uplink::dead_letter_topic))) ||
-         rights.contains(command_right("edgelog.connect.dead-letters"));
+static bool runs_connectors(const Rights& rights) {
+  return rights.contains(command_right("edgelog.connect.dead-letters"));
 }
 
-Result<std::set<std::string>> outputs_of_queries(Cluster& cluster) {
+bool is_login_of_program(const Rights& rights) {
+  return rights.contains(command_right(std::string(uplink::dead_letter_topic))) || runs_connectors(rights);
+}
+
+Result<bool> runs_job_that_writes(Cluster& cluster, const Rights& rights, const std::string& topic) {
+  if (!runs_queries(rights) && !runs_connectors(rights)) return false;
   Announcements announcements;
   Follower follower(cluster, workers_topic);
   TRY(cluster.retrying([&] {
@@ -49,10 +53,11 @@ Result<std::set<std::string>> outputs_of_queries(Cluster& cluster) {
     });
   }));
   announcements.note_read(io::wall_now().value());
-  std::set<std::string> outputs;
-  for (const Worker& worker : announcements.workers())
-    for (const Job& query : worker.queries) outputs.insert(query.output);
-  return outputs;
+  const auto is_its_source = [&](const Job& job) { return job.kind == "source" && job.output == topic; };
+  return std::ranges::any_of(announcements.workers(), [&](const Worker& worker) {
+    return (runs_queries(rights) && std::ranges::contains(worker.queries, topic, &Job::output)) ||
+           (runs_connectors(rights) && std::ranges::any_of(worker.connectors, is_its_source));
+  });
 }
 
 }  // namespace edgelog::ops

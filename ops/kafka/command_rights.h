@@ -1,7 +1,6 @@
 #pragma once
 // Whoever writes a topic for commands moves things in buildings, so only a right that names the topic counts. A Deny
 // rule keeps each login's wildcards and prefixes away from it, on Apache Kafka too.
-#include <set>
 #include <string>
 
 #include "ops/kafka/users.h"
@@ -17,10 +16,10 @@ bool reaches_by_wildcard(const Rights& rights, const std::string& topic);
 // Whether they also have no Deny rule.
 bool writes_by_wildcard(const Rights& rights, const std::string& topic);
 bool runs_queries(const Rights& rights);
-// A gateway or a worker. Of these, only a query has a reason to send commands.
+// A gateway or a worker. Of these, only a query or a source has a reason to send commands.
 bool is_login_of_program(const Rights& rights);
 
-// The topics that the announced queries write.
-Result<std::set<std::string>> outputs_of_queries(Cluster& cluster);
+// Whether an announced query or source writes the topic, and a login with these rights may be running it.
+Result<bool> runs_job_that_writes(Cluster& cluster, const Rights& rights, const std::string& topic);
 
 }  // namespace edgelog::ops

@@ -17,6 +17,8 @@
 namespace edgelog::ops {
 
 inline constexpr std::string_view tables_topic_prefix = "edgelog.tables.", recompute_prefix = "recompute/";
+// It tells a record that `edgelog migrate` has copied from one that was written in this cluster.
+inline constexpr std::string_view migrated_header = "edgelog.migrated";
 inline std::string tables_topic_of(const std::string& query) { return std::string(tables_topic_prefix) + query; }
 inline std::string recompute_key(const std::string& query) { return std::string(recompute_prefix) + query; }
 

@@ -184,7 +184,7 @@ void Granting::streams() {
   allow({read, write, create, describe_configs}, Resource::topic, required("outputs"));
   allow({write, create}, Resource::topic, {std::string(uplink::dead_letter_topic)});
   allow({read}, Resource::topic, {workers_topic, std::string(fleet::sites_topic)});  // for first copies, and zones
-  allow({read, write, create}, Resource::topic, {"edgelog.tables.*"});
+  allow({read, write, create, describe_configs}, Resource::topic, {"edgelog.tables.*"});
   allow({read}, Resource::group, given("groups", {"edgelog-streams*"}));
   allow({write}, Resource::transactional_id, given("transactional-ids", {"edgelog-streams*"}));
   allow_announcing();

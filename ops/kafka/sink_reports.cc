@@ -53,7 +53,7 @@ std::string encode(const SinkReport& report) {
   out.text("target", sink_target_names.at(static_cast<std::size_t>(report.target))).text("table", report.table);
   out.text("files_step", report.files_step).array("other_topics", topics).array("obeyed", obeyed);
   out.integer("earlier_ms", report.earlier_ms).boolean("busy", report.is_busy).text("problem", report.problem);
-  return out.array("former_tables", former_tables).array("copies", copies).json();
+  return out.array("former_tables", former_tables).array("copies", copies).boolean("latest", report.is_latest).json();
 }
 
 std::optional<SinkReport> sink_report_in(const EventView& record) {
@@ -79,6 +79,7 @@ std::optional<SinkReport> sink_report_in(const EventView& record) {
   }
   report.earlier_ms = told.count("earlier_ms");
   report.is_busy = told.is_true("busy");
+  report.is_latest = told.is_true("latest");
   report.problem = told.text("problem", sentence_bytes_max);
   return report;
 }

@@ -39,6 +39,7 @@ struct SinkReport {
   std::string problem = {};                     // why a request is not obeyed yet
   std::vector<std::string> former_tables = {};  // that it has searched too
   std::vector<Copy> copies = {};
+  bool is_latest = false;  // Its table has one row for each key.
 };
 
 std::string key_of(const SinkReport& report);

@@ -1,6 +1,7 @@
 #pragma once
 // The records of our own topics erase data, command sites, or decide what viewers and operators see. These Deny rules
 // keep a login's wildcards from writing them, on Apache Kafka too.
+#include "ops/kafka/recomputations.h"
 #include "ops/kafka/roles.h"
 
 namespace edgelog::ops {
@@ -16,6 +17,11 @@ inline const Rights& write_denials() {
     return all;
   }();
   return denials;
+}
+
+// These topics have the former rows of lookup tables, such as the names of former tenants.
+inline Right table_versions_denial() {
+  return {Resource::topic, std::string(tables_topic_prefix), true, Operation::all, false};
 }
 
 inline bool allows_on_topic(const Right& right, Operation operation, std::string_view topic) {

@@ -28,7 +28,7 @@ bool is_worker_key(std::string_view key) {
 std::string announced_job(const Object& job) {
   json::Builder out;
   for (const char* name : {"name", "kind", "state", "since_ms", "inputs", "tables", "window", "output", "lag",
-                           "records", "results", "late", "dead_letters", "fields"})
+                           "records", "results", "late", "dead_letters", "fields", "keeps_imports"})
     if (job.has(name)) out.raw(name, job.value(name).raw);
   for (const char* name : {"from", "to"})
     if (job.has(name)) out.text(name, url_without_secrets(job.text(name, 64 << 10)));

@@ -14,6 +14,10 @@
 namespace edgelog::ops {
 namespace {
 
+// A connector's dead letter is the rejected record itself, so only a header has the reason.
+constexpr std::string_view reason_header = "__connect.errors.exception.message",
+                           reason_column = "edgelog_rejected_because";
+
 text::TimeHeaders time_headers_of(const Event& event) {
   text::TimeHeaders headers;
   for (const auto& [name, value] : event.headers) headers.note(name, value ? std::string_view(*value) : "");
@@ -35,8 +39,25 @@ void add_json_member(std::string& object, std::string_view name, std::string_vie
 
 }  // namespace
 
+void EventSheet::place(Cells& cells, const json::Field& field, bool adds_columns) {
+  auto column = columns_.find(field.name);
+  if (column == columns_.end() && adds_columns && names_.size() < fields_max) {
+    column = columns_.emplace(field.name, names_.size()).first;
+    names_.emplace_back(field.name);
+    cells.fields.emplace_back();
+  }
+  if (column != columns_.end())
+    cells.fields[column->second] = field.value;
+  else
+    add_json_member(cells.other, field.name, field.value.raw);
+}
+
 EventSheet::Cells EventSheet::cells_of(const Event& event, bool adds_columns) {
   Cells cells{std::vector<json::Value>(names_.size()), event.value.value_or("(tombstone)")};
+  for (const auto& [name, reason] : event.headers)
+    if (name == reason_header && reason &&
+        (columns_.contains(reason_column) || (adds_columns && names_.size() < fields_max)))
+      place(cells, {reason_column, {json::Kind::string, *reason, *reason}}, adds_columns);
   if (!event.value) return cells;
   const Object object = Object::parse(reader_, *event.value);
   if (!object.valid()) return cells;
@@ -44,18 +65,7 @@ EventSheet::Cells EventSheet::cells_of(const Event& event, bool adds_columns) {
   std::vector<json::Field> members = object.fields();
   for (const json::Field& earlier : json::take_repeated(members))
     add_json_member(cells.other, earlier.name, earlier.value.raw);
-  for (const json::Field& field : members) {
-    auto column = columns_.find(field.name);
-    if (column == columns_.end() && adds_columns && names_.size() < fields_max) {
-      column = columns_.emplace(field.name, names_.size()).first;
-      names_.emplace_back(field.name);
-      cells.fields.emplace_back();
-    }
-    if (column != columns_.end())
-      cells.fields[column->second] = field.value;
-    else
-      add_json_member(cells.other, field.name, field.value.raw);
-  }
+  for (const json::Field& field : members) place(cells, field, adds_columns);
   return cells;
 }
 

@@ -43,6 +43,7 @@ class EventSheet {
     std::vector<json::Value> fields;  // by column
     std::string other;
   };
+  void place(Cells& cells, const json::Field& field, bool adds_columns);
   Cells cells_of(const Event& event, bool adds_columns);
 
   Options options_;

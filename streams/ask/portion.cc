@@ -37,21 +37,12 @@ void PeriodCounts::merge(const PeriodCounts& later) {
 Event asked_event(const Query& query, std::size_t source, const ops::EventView& view) {
   Event event{source, view.partition.value(), view.offset, view.time_ms, view.time_ms, view.key()};
   if (view.record.value) event.value = view.value();
-  text::TimeHeaders times;
-  std::string_view uncertain, task, row, relayed;
+  EventHeaders known;
   record::HeaderReader headers(view.record);
-  for (record::HeaderView header; headers.next(header);) {
-    const std::string_view value = as_text(header.value.value_or(Bytes{}));
-    times.note(header.key, value);
-    if (header.key == text::uncertain_header) uncertain = value;
-    if (header.key == task_header) task = value;
-    if (header.key == row_header) row = value;
-    if (header.key == source_header) relayed = value;
-  }
-  event.use_time_headers(query.time_source, times, !uncertain.empty());
-  if (!task.empty() && event.looks_like_result()) event.use_result_headers(task, row);
-  if (!relayed.empty() && !event.revision && view.time_ms % source_timestamp_step == 0)
-    event.use_source_header(query, relayed);
+  for (record::HeaderView header; headers.next(header);)
+    known.note(header.key, as_text(header.value.value_or(Bytes{})));
+  event.use_time_headers(query.time_source, known.times, !known.uncertain.empty());
+  event.use_result_headers(query, known);
   return event;
 }
 

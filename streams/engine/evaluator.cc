@@ -4,6 +4,7 @@
 #include <array>
 #include <iterator>
 #include "streams/engine/late_sites.h"
+#include "streams/query/site_clocks.h"
 
 namespace edgelog::streams {
 namespace {
@@ -60,6 +61,12 @@ Result<std::unique_ptr<Select>> open_select(const Query& query, const std::strin
   return select;
 }
 
+// Without windows, each record is computed alone. Sessions are cut at one midnight for all sites.
+bool keeps_to_sites(const Query& query, const Select& select) {
+  if (select.uses_previous() || (query.session && query.has_days())) return false;
+  return !query.windows || select.locality() != Locality::fleet;
+}
+
 std::string Evaluator::time_fault(const Event& event, Millis now) const {
   if (event.time_fault != nullptr)
     return "field " + query_.sources[event.source].time.name + ", which gives the event time, " + event.time_fault;
@@ -80,6 +87,11 @@ Result<StoredRow> Evaluator::decode(const Event& event, std::size_t index) {
   if (revision && source.by)
     return Error{Code::invalid,
                  "`by` cannot follow another query's corrections; let that query write the field as its key"};
+  if (query_.sites) {
+    const SiteClocks::Clock* const clock = query_.sites->of(event.key);
+    if (clock == nullptr) return Error{Code::invalid, query_.sites->why_without_zone()};
+    query_.sites->turn_to(*clock);
+  }
   cells_.clear();
   add_cell(cells_, event.time);
   if (!revision.retracted && !tombstone) {
@@ -196,15 +208,38 @@ Status Evaluator::run_early(WindowStore& store, Millis window, Millis known_unti
 }
 
 void Evaluator::add_window_members(std::vector<Output>& results, Millis window, bool closed) const {
-  if (query_.windows.calendar && !has_column(select_, "window_end_ms")) {
-    const std::string end = R"(,"window_end_ms":)" + std::to_string(query_.windows.end_of(window));
+  const Windows& windows = query_.local_windows();
+  if (windows.calendar && !has_column(select_, "window_end_ms")) {
+    const std::string end = R"(,"window_end_ms":)" + std::to_string(windows.end_of(window));
     for (Output& result : results) result.value.insert(result.value.find_first_of(",}"), end);
   }
   if (query_.early == 0) return;
   for (Output& result : results) result.value.replace(result.value.size() - 1, 1, closed ? final_ending : early_ending);
 }
 
+// A table can give a site a result although none of its records was among the rows.
+bool Evaluator::belongs_to_zone(const Output& result) {
+  if (result.key.empty()) return true;
+  const SiteClocks::Clock* const clock = query_.sites->of(result.key);
+  if (clock == nullptr && &query_.sites->current() == &query_.sites->all().front())
+    reject({.partition = -1, .offset = -1, .key = result.key, .value = result.value}, query_.sites->why_without_zone());
+  return clock == &query_.sites->current();
+}
+
 Result<std::vector<Output>> Evaluator::results_of(WindowStore& store, Millis window, Millis known_until) {
+  if (!query_.has_several_zones()) return results_in_zone(store, window, known_until);
+  std::vector<Output> all;
+  for (const SiteClocks::Clock& clock : query_.sites->all()) {
+    if (clock.windows.pane_of(window) != window) continue;
+    query_.sites->turn_to(clock);
+    auto results = TAKE(results_in_zone(store, window, known_until));
+    for (Output& result : results)
+      if (belongs_to_zone(result)) all.push_back(std::move(result));
+  }
+  return all;
+}
+
+Result<std::vector<Output>> Evaluator::results_in_zone(WindowStore& store, Millis window, Millis known_until) {
   if (show_tables_) TRY(show_tables_(window));
   std::vector<Output> results;
   const auto run = [&](const BadRows::Rows& rows) { return run_rows(rows, store, window, results); };
@@ -237,14 +272,16 @@ Status Evaluator::write_window(WindowStore& store, Millis window, Millis known_u
 
 Status Evaluator::run_rows(const BadRows::Rows& rows, const WindowStore& store, Millis window,
                            std::vector<Output>& results) {
-  const Millis end = query_.windows.end_of(window);
+  const Millis end = query_.local_windows().end_of(window);
+  SiteClocks* const sites = query_.has_several_zones() ? query_.sites.get() : nullptr;
   bool has_own_rows = false;
   results.clear();
-  TRY(rows([&](std::size_t source, const Row& row) {
+  TRY(rows([&](std::size_t source, const Row& row) -> Status {
     if (!has_own_rows) {
       const Millis time = StoredRow{source, row}.time();
       has_own_rows = !query_.sources[source].around || (time >= window && time < end);
     }
+    if (sites != nullptr && sites->of(row.key) != &sites->current()) return Ok{};
     return select_.rows(source).add(row);
   }));
   // All its rows may be retracted, or belong to sessions that go on.

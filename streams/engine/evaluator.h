@@ -27,6 +27,9 @@ bool would_raise_alarm(const Output& result);
 Result<std::unique_ptr<Select>> open_select(const Query& query, const std::string& directory,
                                             const std::atomic<bool>& stop, SelectOptions options = {});
 
+// Whether each site can have its own time zone.
+bool keeps_to_sites(const Query& query, const Select& select);
+
 class Evaluator {
  public:
   Evaluator(const Query& query, Select& select) : query_(query), select_(select) {}
@@ -53,7 +56,7 @@ class Evaluator {
   // If the SELECT fails because of a record, that record becomes a dead letter. An error stops the query.
   Status run_record(const Event& event, const Row& row);
   // From now on, run_record() may keep a record for a batch. Call run_batch() before a commit or a change of a table.
-  void use_batches() { batches_ = true; }
+  void use_batches() { batches_ = !query_.has_several_zones(); }
   Status run_batch();
   void use_replacements(FindReplacements find) { replacements_ = std::move(find); }  // for consumption()
   // `show` is called before a window runs, and gives the tables the rows of its time.
@@ -86,6 +89,8 @@ class Evaluator {
   Status write_window(WindowStore& store, Millis window, Millis known_until,
                       const KeyFilter& only = {});  // end_of_time: it is closed
   Result<std::vector<Output>> results_of(WindowStore& store, Millis window, Millis known_until);
+  Result<std::vector<Output>> results_in_zone(WindowStore& store, Millis window, Millis known_until);
+  bool belongs_to_zone(const Output& result);
   void add_window_members(std::vector<Output>& results, Millis window, bool closed) const;
   Status run_rows(const BadRows::Rows& rows, const WindowStore& store, Millis window, std::vector<Output>& results);
   Status remember_from(std::size_t first_result);

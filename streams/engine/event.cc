@@ -10,9 +10,9 @@
 #include "common/text/iso8601.h"
 #include "common/text/numbers.h"
 #include "common/text/uncertain_time.h"
-#include "streams/engine/relay.h"
 #include "streams/query/decoder.h"
 #include "streams/query/output.h"
+#include "streams/query/site_clocks.h"
 
 namespace edgelog::streams {
 namespace {
@@ -35,6 +35,12 @@ Millis time_in_number(std::string_view text, std::int64_t per_second) {
   return text::to_number<std::int64_t>(text).value_or(static_cast<std::int64_t>(number)) / (per_second / 1'000);
 }
 
+const Zone* zone_of_key(const Query& query, std::string_view key) {
+  if (!query.has_several_zones()) return query.zone ? &*query.zone : nullptr;
+  const SiteClocks::Clock* const clock = query.sites->of(key);
+  return clock == nullptr ? nullptr : &clock->zone;
+}
+
 }  // namespace
 
 void EventHeaders::note(std::string_view name, std::string_view value) {
@@ -47,6 +53,12 @@ void EventHeaders::note(std::string_view name, std::string_view value) {
   if (name == source_header) source = value;
   if (name == text::import_header) import = value;
   if (name == again_header) again = value;
+}
+
+std::string_view EventHeaders::of_result(std::string_view name) const {
+  if (name == task_header) return task;
+  if (name == row_header) return row;
+  return name == source_header ? source : std::string_view();
 }
 
 bool Event::may_need_headers(const Query& query) const {
@@ -66,8 +78,7 @@ void Event::use_headers(const Query& query, const EventHeaders& headers) {
     use_time_headers(import.empty() ? query.time_source : TimeSource::event, times, !headers.uncertain.empty());
   }
   if (!import.empty()) return;
-  if (!headers.task.empty() && looks_like_result()) use_result_headers(headers.task, headers.row);
-  if (!revision && has_round_timestamp && !headers.source.empty()) use_source_header(query, headers.source);
+  use_result_headers(query, headers);
   use_time_field(query);
 }
 
@@ -85,22 +96,20 @@ void Event::use_time_headers(TimeSource wanted, const text::TimeHeaders& headers
 
 bool Event::looks_like_result() const { return value && value->starts_with(window_member); }
 
-void Event::use_result_headers(std::string_view task, std::string_view row) {
-  const auto window = task.empty() || !value ? std::nullopt : window_of(*value);
-  if (!window) return;
-  time = std::max<Millis>(*window, 0);
-  revision = {fnv1a(task) << 1U | 1U, text::to_number<std::uint32_t>(row).value_or(0), is_retraction(*value)};
-}
-
-// A source that takes its time or its groups from a field cannot follow a retraction, which has none.
-void Event::use_source_header(const Query& query, std::string_view header) {
-  const auto relayed = value ? read_source_header(header) : std::nullopt;
+// A source that takes its time or its groups from a field cannot follow a relayed retraction, which has none.
+void Event::use_result_headers(const Query& query, const EventHeaders& headers) {
+  if (!value || (headers.task.empty() && headers.source.empty())) return;
+  const auto result = text::read_result(*value, [&](std::string_view name) { return headers.of_result(name); });
+  if (!result) return;
   const auto needs_fields = [&](const Source& each) {
     return each.first_of_topic == source && (each.by || !each.time.name.empty());
   };
-  if (!relayed || std::ranges::any_of(query.sources, needs_fields)) return;
-  time = relayed->time;
-  revision = {relayed->source, relayed->row, is_retraction(*value), relayed->replaces > 0};
+  if (result->relayed && std::ranges::any_of(query.sources, needs_fields)) return;
+  const std::uint64_t writer =
+      result->relayed ? text::number_in<std::uint64_t>(result->query) : fnv1a(result->query) << 1U | 1U;
+  if (writer == 0) return;
+  time = std::max<Millis>(result->window_ms, 0);
+  revision = {writer, result->row, result->retracted, result->replaces > 0};
 }
 
 // A retraction has no fields, so the result of a window keeps the window's time.
@@ -117,8 +126,9 @@ void Event::use_time_field(const Query& query) {
   Millis parsed = time_in_number(found->value.text, field.per_second);
   if (const auto written = parsed < 0 ? text::parse_iso8601(found->value.text) : std::nullopt) {
     time_fault = R"(has no UTC offset; add the device's zone to the query, such as zone = "UTC")";
-    if (!written->offset_minutes && !query.zone) return;
-    parsed = written->offset_minutes ? written->wall().value() : query.zone->from_local(written->wall().value());
+    const Zone* const zone = written->offset_minutes ? nullptr : zone_of_key(query, key);
+    if (!written->offset_minutes && zone == nullptr) return;
+    parsed = zone == nullptr ? written->wall().value() : zone->from_local(written->wall().value());
   }
   time_fault = "is neither a time in ISO 8601 nor a number of seconds or milliseconds since 1970";
   if (parsed < 0 || parsed >= year_10000) return;

@@ -21,12 +21,13 @@ struct Revision {
 
 // The values of the headers that a query heeds. One that is missing is empty.
 struct EventHeaders {
-  text::TimeHeaders times;
-  std::string_view uncertain, task, row, source, import, again;
+  text::TimeHeaders times = {};
+  std::string_view uncertain = {}, task = {}, row = {}, source = {}, import = {}, again = {};
   bool has_any = false;  // of edgelog's headers, also of others than these
 
   // Call it for each header of a record, in order.
   void note(std::string_view name, std::string_view value);
+  std::string_view of_result(std::string_view name) const;  // for text::read_result()
 };
 
 struct Event {
@@ -50,16 +51,14 @@ struct Event {
 
   // Whether use_headers() may have something to do. Looking for headers is dear.
   bool may_need_headers(const Query& query) const;
-  // Does all that the four calls below do.
+  // Does all that the three calls below do.
   void use_headers(const Query& query, const EventHeaders& headers);
   // Needed only if Query::reads_time_headers().
   void use_time_headers(TimeSource wanted, const text::TimeHeaders& headers, bool marked_uncertain);
   // Whether the value begins like the result of a window, so that use_result_headers() may have something to do.
   bool looks_like_result() const;
-  // Given the headers edgelog.query and edgelog.row.
-  void use_result_headers(std::string_view task, std::string_view row);
-  // Given the header edgelog.relay, with which a query without windows passes the result of a window on.
-  void use_source_header(const Query& query, std::string_view header);
+  // Sets `revision` and `time` for the result of a window, also if a query without windows has passed it on.
+  void use_result_headers(const Query& query, const EventHeaders& headers);
   // Does nothing unless the query names a field for this topic. Call it last.
   void use_time_field(const Query& query);
   // Moves a counter's reading to meter::booked_at() its time, which has to be settled before.

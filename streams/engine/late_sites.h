@@ -11,7 +11,7 @@ namespace edgelog::streams {
 
 // Of a record. Empty if its key names none; such a record may count anywhere.
 inline std::string_view site_of_record(std::string_view key) { return text::event_place(key).site.value_or(""); }
-// Of a result whose key is a record's key or a site.
+// Of a result whose key is a site, or begins with one.
 inline std::string_view site_of_result(std::string_view key) { return key.substr(0, key.find('/')); }
 
 struct LateSites {

@@ -17,16 +17,15 @@ std::string write_source_header(const Output& result) {
 }
 
 std::optional<Output> read_source_header(std::string_view header) {
-  if (header.empty()) return std::nullopt;
-  const std::vector<std::string> parts = text::split(header, ',');
-  if (parts.size() < 4) return std::nullopt;
-  Output result;
-  result.source = text::number_in<std::uint64_t>(parts[0]);
-  result.time = text::number_in<Millis>(parts[1]);
-  result.row = text::number_in<std::uint32_t>(parts[2]);
-  result.replaces = text::number_in<std::uint32_t>(parts[3]);
-  if (result.source == 0 || result.time < 0 || !text::is_calendar_time(result.time)) return std::nullopt;
-  return result;
+  const auto relayed = text::read_relayed_result("", header);
+  const auto source = relayed ? text::number_in<std::uint64_t>(relayed->query) : 0;
+  if (source == 0) return std::nullopt;
+  return Output{.key = {},
+                .value = {},
+                .time = relayed->window_ms,
+                .row = relayed->row,
+                .replaces = relayed->replaces,
+                .source = source};
 }
 
 void Relay::begin_recall(Millis window) {

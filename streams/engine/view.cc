@@ -61,7 +61,7 @@ Status View::read_panes(Span panes, Take take) {
 }
 
 Status View::read(Millis window, Millis known_until, const FindReplacements& find, const TakeRow& take) {
-  const Span span{window - source_.before, query_.windows.end_of(window) + source_.after, known_until};
+  const Span span{window - source_.before, query_.local_windows().end_of(window) + source_.after, known_until};
   const Span panes{query_.windows.pane_of(span.from), span.to};
   bool needs_sorting = memory_span_ > 0;
   std::size_t bytes = 0;

@@ -8,6 +8,7 @@
 
 #include "streams/engine/links.h"
 #include "streams/kafka/scan.h"
+#include "streams/query/site_clocks.h"
 
 namespace edgelog::streams {
 
@@ -24,6 +25,8 @@ struct Environment {
   std::int64_t home = 0;  // a hash of the machine and the directory of queries
   // The id that the log has given to a topic, as text; empty if it is unknown. Any thread.
   std::function<std::string(const std::string& topic)> topic_id = [](const std::string&) { return std::string(); };
+  // Any thread.
+  SiteClocks::ReadLabels zone_labels = [none = std::make_shared<const ZoneLabels>()](Duration) { return none; };
 };
 
 struct Assignment {
@@ -32,6 +35,7 @@ struct Assignment {
   std::optional<std::int32_t> partition;  // of a split query
   std::vector<Place> inputs;              // sorted; the engine numbers them alike
   std::int32_t topic_partitions = 1;      // how many the first input topic has
+  bool keeps_to_sites = false;            // see the function of this name
 
   std::string name() const { return partition ? query.name + '.' + std::to_string(*partition) : query.name; }
 };

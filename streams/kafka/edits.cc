@@ -9,6 +9,8 @@
 #include "common/io/loop.h"
 #include "common/text/iso8601.h"
 #include "streams/kafka/group_checkpoints.h"
+#include "streams/query/admission.h"
+#include "streams/query/grid.h"
 
 namespace edgelog::streams {
 namespace {
@@ -78,6 +80,11 @@ std::optional<TimeSource> time_source_in(const Checkpoint& checkpoint, const Que
   return std::nullopt;
 }
 
+// Where each site has its own days, a zone that comes or goes changes no other site's windows.
+std::string Edits::as_own(const std::string& grid) const {
+  return query_.sites && parts_of_grid(grid).lengths == parts_of_grid(query_.grid).lengths ? query_.grid : grid;
+}
+
 // A checkpoint of version 0.4 names no windows, but the start of its oldest open one shows many changes.
 void Edits::take(const Place& place, const Checkpoint& checkpoint) {
   has_other_time_ |= query_.windows && (checkpoint.timed == 0 ? had_other_time(query_, checkpoint.reads)
@@ -85,7 +92,7 @@ void Edits::take(const Place& place, const Checkpoint& checkpoint) {
   has_history_ = true;
   has_moved_ |= !checkpoint.to.empty() && checkpoint.to != query_.to;
   if (!checkpoint.grid.empty())
-    earlier_grid_ = checkpoint.grid;
+    earlier_grid_ = as_own(checkpoint.grid);
   else if (checkpoint.open != no_time &&
            (!query_.windows || query_.windows.pane_of(checkpoint.open) != checkpoint.open))
     earlier_grid_ = "others";
@@ -102,7 +109,8 @@ void Edits::take_result(const Record& record) {
   Writer& writer = writers_[name];
   writer.newest = std::max(writer.newest, window.value_or(record.at_ms));
   writer.has_windows |= window.has_value();
-  if (std::string grid = reader_.header(record, windows_header); !grid.empty()) writer.grid = std::move(grid);
+  if (const std::string grid = reader_.header(record, windows_header); !grid.empty())
+    writer.grid = name == query_.name ? as_own(grid) : grid;
 }
 
 Status Edits::check() const {
@@ -113,31 +121,17 @@ Status Edits::check() const {
 }
 
 Status Edits::check_windows(const Writer& own) const {
-  if (has_other_time_)
-    return Error{
-        Code::invalid,
-        fmt::format(
-            "{}: the query has run with another `time`, so records would move to other windows and count twice beside "
-            "its results in topic {}; change `time` back, or give the query a new name and a new topic in `to`",
-            query_.path, query_.to)};
   std::string earlier = own.grid;
   if (earlier.empty() && !has_moved_) earlier = earlier_grid_;
   if (earlier.empty() && own.has_windows != static_cast<bool>(query_.windows))
     earlier = own.has_windows ? "others" : "none";
   if (earlier.empty() && query_.windows && query_.windows.pane_of(own.newest) != own.newest) earlier = "others";
-  if (earlier.empty() || earlier == query_.grid) return Ok{};
-  return Error{Code::invalid,
-               fmt::format("{}: the query's windows were {} and are now {}, so it would count records twice beside its "
-                           "results in topic {}; change `window`, `every` and `zone` back, or give the query a new "
-                           "name and a new topic in `to`",
-                           query_.path, earlier, query_.grid, query_.to)};
+  return check_same_windows(query_, {earlier, own.has_windows, has_other_time_});
 }
 
 bool Edits::starts_after(const Writer& writer) const {
-  const Millis start = query_.start_latest ? io::wall_now().value() : query_.start;
-  if (start == no_time || has_history_) return false;
-  if (!query_.windows) return !writer.has_windows && start > writer.newest;
-  return (writer.grid.empty() || writer.grid == query_.grid) && query_.windows.first_containing(start) > writer.newest;
+  const auto first = first_own_result(query_, {writer.grid, writer.has_windows}, io::wall_now().value());
+  return !has_history_ && first && *first > writer.newest;
 }
 
 // Different queries may share a topic. One that is gone and read the same input was most likely this one.
@@ -148,12 +142,11 @@ Status Edits::check_predecessor(const std::string& name, const Writer& writer) c
   const auto checkpoints = TAKE(GroupReader(task_.environment.kafka).read(offsets_group(name)));
   if (!checkpoints.empty() && !reads_any(query_, checkpoints)) return Ok{};
   const Millis next = query_.windows ? query_.windows.end_of(query_.windows.pane_of(writer.newest)) : writer.newest + 1;
-  return Error{Code::invalid,
-               fmt::format("{0}: topic {1} has results of the query {2}, and under a new name they would all count "
-                           "twice; name the file {2}.toml again, give it a new topic in `to`, or continue after them "
-                           "with start = \"{3}\"; once it runs from there, run `edgelog group delete {4}`, or queries "
-                           "that read {1} keep waiting for {2}",
-                           query_.path, query_.to, name, text::format_iso8601(WallMillis{next}), offsets_group(name))};
+  return repeats_predecessor(
+      query_, name,
+      fmt::format("continue after them with start = \"{}\"; once it runs from there, run `edgelog group delete {}`, or "
+                  "queries that read {} keep waiting for {}",
+                  text::format_iso8601(WallMillis{next}), offsets_group(name), query_.to, name));
 }
 
 // A late record may have arrived after the earlier name stopped, and before the first record from `start` on.

@@ -41,6 +41,7 @@ class Edits {
     std::string grid;         // empty if no result tells it
     bool has_windows = false;
   };
+  std::string as_own(const std::string& grid) const;
   Status check_windows(const Writer& own) const;
   Status check_predecessor(const std::string& name, const Writer& writer) const;
   std::int64_t edition_for(const std::vector<Checkpoint>& checkpoints) const;

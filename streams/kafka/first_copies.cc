@@ -9,7 +9,8 @@
 
 namespace edgelog::streams {
 
-FirstCopies::FirstCopies(const Assignment& task) : task_(task), mark_topic_(task, text::copy_mark_topic) {}
+FirstCopies::FirstCopies(const Assignment& task)
+    : task_(task), mark_topic_(text::copy_mark_topic, stall_max, [this] { marks_ = {}; }) {}
 
 // The task itself reports a topic that does not exist, or that it may not read.
 Result<std::set<std::string>> FirstCopies::unwritten_topics() {
@@ -30,11 +31,9 @@ Result<std::set<std::string>> FirstCopies::unwritten_topics() {
 }
 
 Status FirstCopies::read_marks(const std::atomic<bool>& stop) {
-  const auto take = [this](const Record& record) -> Status {
-    marks_.take(record.key.value_or(""), record.value.value_or(""));
-    return Ok{};
-  };
-  return mark_topic_.read_on(take, stop);
+  const auto take = [this](const Record& record) { marks_.take(record.key.value_or(""), record.value.value_or("")); };
+  Status read = mark_topic_.read_on(*reader_, take, stop);
+  return read || read.error().code != Code::denied ? read : Ok{};
 }
 
 Result<bool> FirstCopies::has_run() const {

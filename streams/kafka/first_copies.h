@@ -6,7 +6,8 @@
 #include <set>
 #include <string>
 
-#include "streams/kafka/side_topic.h"
+#include "common/rdkafka/follower.h"
+#include "streams/kafka/assignment.h"
 #include "streams/query/copy_marks.h"
 
 namespace edgelog::streams {
@@ -24,7 +25,7 @@ class FirstCopies {
   Result<bool> has_run() const;
 
   const Assignment& task_;
-  SideTopic mark_topic_;
+  rdkafka::Follower mark_topic_;
   CopyMarks marks_;
   std::unique_ptr<KafkaReader> reader_;  // opened on first use
 };

@@ -127,7 +127,8 @@ Status PastChanges::take_entry(Engine& engine, UndoneList::Change& change) {
 }
 
 Result<bool> PastChanges::take_entries(Engine& engine) {
-  if (list_.position() < taken_) taken_ = obeyed_ = 0;  // The list was restored or copied, and has other offsets now.
+  // A list that was restored or copied has other offsets.
+  if (list_.take_replaced() || list_.position() < taken_) taken_ = obeyed_ = 0;
   for (UndoneList::Change& change : list_.take_changes()) {
     if (change.entry < taken_) continue;
     TRY(take_entry(engine, change));

@@ -61,9 +61,7 @@ Publisher::Publisher(const Assignment& task, KafkaReader& reader, bool uses_prev
       reader_(reader),
       uses_previous_(uses_previous),
       rests_on_absence_(may_rest_on_absence(query_)) {
-  // Only these read their results back, and have to tell them from others in the topic.
-  if (query_.windows || query_.keep > 0 || uses_previous || !query_.alarm.empty())
-    headers_.emplace_back(task_header, task.name());
+  if (names_its_task(query_, uses_previous)) headers_.emplace_back(task_header, task.name());
   if (query_.early > 0) headers_.emplace_back(early_header, "1");
   for (auto& [name, value] : alarm_headers(query_)) headers_.emplace_back(name, std::move(value));
 }
@@ -118,7 +116,11 @@ Status Publisher::ensure_topic(const std::string& topic, std::int32_t partitions
                                const rdkafka::KafkaProperties& settings) {
   const auto places = reader_.partitions(topic);
   if (places) return Ok{};
-  if (places.error().code != Code::not_found) return places.error();
+  return places.error().code == Code::not_found ? make_topic(topic, partitions, settings) : places.error();
+}
+
+Status Publisher::make_topic(const std::string& topic, std::int32_t partitions,
+                             const rdkafka::KafkaProperties& settings) {
   TRY(rdkafka::create_topic(writer_->handle(), topic, partitions, settings, task_.environment.kafka.request_ms));
   // The other brokers learn of the topic later, and a busy Apache Kafka takes several seconds.
   const Instant deadline = io::boottime_now() + milliseconds(task_.environment.kafka.request_ms);
@@ -271,13 +273,20 @@ Status Publisher::send(const Outbox& outbox) {
   return Ok{};
 }
 
+// A login of 0.10 may see the topic without a right to write it. The role gives that right together with Create, which
+// brokers check also for a topic that exists.
 Result<bool> Publisher::open_tables_topic() {
   const std::string topic = ops::tables_topic_of(query_.name);
-  const Status made = ensure_topic(
-      topic, 1, {{"cleanup.policy", "compact"}, {rdkafka::compaction_lag_name, rdkafka::compaction_lag_ms}});
+  const auto made =
+      make_topic(topic, 1, {{"cleanup.policy", "compact"}, {rdkafka::compaction_lag_name, rdkafka::compaction_lag_ms}});
   if (!made && (made.error().code == Code::denied || text::lower_case(made.error().what).contains("authoriz")))
     return false;
   TRY(made);
+  auto settings = TAKE(rdkafka::topic_settings(writer_->handle(), topic, task_.environment.kafka.request_ms));
+  if (settings["cleanup.policy"].contains("delete"))
+    return Error{Code::io, fmt::format("retention would delete the past of the lookup tables; run `edgelog topic set "
+                                       "{} cleanup.policy=compact`",
+                                       topic)};
   writer_->look_up(topic);
   return true;
 }

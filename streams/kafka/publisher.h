@@ -51,6 +51,8 @@ class Publisher {
   Status open_writer(rdkafka::KafkaProperties fixed);
   Status open_transactional(const std::atomic<bool>& stop);
   Status ensure_topic(const std::string& topic, std::int32_t partitions, const rdkafka::KafkaProperties& settings);
+  // Also asks the brokers if the topic exists.
+  Status make_topic(const std::string& topic, std::int32_t partitions, const rdkafka::KafkaProperties& settings);
   Result<Millis> input_retention();
   Status ensure_result_topic();
   Result<std::vector<Place>> blocked_partitions();

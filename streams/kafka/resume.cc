@@ -6,7 +6,6 @@
 
 #include "common/base/log.h"
 #include "common/io/loop.h"
-#include "common/rdkafka/topics.h"
 #include "common/rdkafka/transactions.h"
 #include "common/text/history.h"
 #include "common/text/iso8601.h"
@@ -14,6 +13,7 @@
 #include "streams/kafka/edits.h"
 #include "streams/kafka/group_checkpoints.h"
 #include "streams/kafka/retention.h"
+#include "streams/query/grid.h"
 #include "streams/query/reach.h"
 
 namespace edgelog::streams {
@@ -59,6 +59,7 @@ class Resumption {
     note_beginnings(stored);
     if (has_replaced_topic_) keep_earlier_results(outbox);
     TRY(marks.resume(stored, checkpoints_, select_.uses_previous(), outbox, stop));
+    if (query_.sites) open_windows_of_new_zones();
     if (query_.windows && !select_.uses_previous()) TRY(rewind_changed_windows());
     TRY(edits_.follow_predecessor(checkpoints_, first_));
     if (looks_back(query_)) TRY(rewind_for_margins());
@@ -73,26 +74,18 @@ class Resumption {
  private:
   Status read_results(const std::atomic<bool>& stop) {
     auto places = TAKE(reader_.partitions(query_.to));
-    if (select_.uses_previous()) TRY(check_results_last());
+    if (select_.uses_previous()) TRY(check_result_topic());
     if (select_.uses_previous() && task_.partition) {
-      if (std::ssize(places) < task_.topic_partitions)
-        return Error{Code::invalid,
-                     fmt::format("topic {} has {} partitions; previous() with split = true needs {}, like the input",
-                                 query_.to, places.size(), task_.topic_partitions)};
+      TRY(check_results_align(query_, std::ssize(places), task_.topic_partitions));
       places = {{query_.to, *task_.partition}};
     }
     auto scan = TAKE(Scan::since(reader_, places, no_time));
     return scan.finish([&](const Record& record) { return take_result(record); }, stop);
   }
 
-  Status check_results_last() {
-    auto settings = rdkafka::topic_settings(reader_.handle(), query_.to, task_.environment.kafka.request_ms);
-    if (settings && (*settings)["cleanup.policy"].find("delete") != std::string::npos &&
-        (*settings)["retention.ms"] != "-1")
-      return Error{Code::invalid, fmt::format("{}: to: retention of topic {} deletes results that previous() needs "
-                                              "after a restart; set its cleanup.policy to compact",
-                                              query_.path, query_.to)};
-    return Ok{};
+  Status check_result_topic() {
+    const auto policy = retention_policy(reader_, query_.to, task_.environment.kafka);
+    return policy ? check_results_last(query_, *policy) : Ok{};
   }
 
   Status take_result(const Record& record) {
@@ -109,9 +102,7 @@ class Resumption {
     if (!select_.uses_previous() || undone_.hides(reader_, record)) return Ok{};
     // Records without the header are accepted: that is how an operator corrects a total.
     if (writer.empty() || writer == task_.name()) return select_.previous().remember(result);
-    return Error{Code::invalid, fmt::format("{}: to: topic {} has results of {}; a query with previous() needs a topic "
-                                            "of its own, and a new one when `split` changes",
-                                            query_.path, query_.to, writer)};
+    return shares_topic_of_previous(query_, writer);
   }
 
   // Results without offsets mean that the offsets have expired.
@@ -145,11 +136,8 @@ class Resumption {
       return start_at(no_time);
     }
     if (reads_other_topics)
-      return Error{Code::invalid,
-                   fmt::format("{}: topic {} has results that this query computed from other input topics, so the same "
-                               "events could count twice; set start = \"{}\" to continue after the newest result, or "
-                               "give the query a new name and a new topic in `to`",
-                               query_.path, query_.to, text::format_iso8601(WallMillis{next}))};
+      return repeats_other_inputs(query_, fmt::format("set start = \"{}\" to continue after the newest result",
+                                                      text::format_iso8601(WallMillis{next})));
     return Error{Code::invalid,
                  fmt::format("{}: topic {} has results of this query, but its offsets have expired or were deleted, "
                              "so it could repeat or skip records; set start = \"{}\" to continue after the newest "
@@ -205,12 +193,8 @@ class Resumption {
       const auto found = stored.find(place);
       auto checkpoint = TAKE(found == stored.end() ? Checkpoint::starting_at(first_.at(place))
                                                    : read_for_resuming(found->second.offset, found->second.metadata));
-      // Tasks of the two kinds neither fence each other nor correct each other's results.
-      if (found != stored.end() && !found->second.metadata.empty() && (checkpoint.split != 0) != query_.split)
-        return Error{Code::invalid,
-                     fmt::format("{}: the query has run with split = {}, and a change could repeat results; change it "
-                                 "back, or give the query a new name and a new result topic",
-                                 query_.path, !query_.split)};
+      if (found != stored.end() && !found->second.metadata.empty())
+        TRY(check_same_split(query_, checkpoint.split != 0));
       if (found != stored.end() && found->second.metadata.empty()) TRY(keep_windows_whole(place, checkpoint));
       checkpoints_.push_back(std::move(checkpoint));
     }
@@ -228,6 +212,16 @@ class Resumption {
     checkpoint.open = checkpoint.newest = next;
     checkpoint.first = oldest_result_;
     return Ok{};
+  }
+
+  // Each window that begins after the last closed one is open, although a further zone's may begin before `open`.
+  void open_windows_of_new_zones() {
+    for (Checkpoint& checkpoint : checkpoints_) {
+      if (checkpoint.open == no_time || checkpoint.grid == query_.grid) continue;
+      const Windows before = windows_of_grid(checkpoint.grid);
+      if (!before || parts_of_grid(checkpoint.grid).lengths != parts_of_grid(query_.grid).lengths) continue;
+      checkpoint.open = query_.windows.first_from(std::max(before.pane_of(checkpoint.open - 1) + 1, checkpoint.frozen));
+    }
   }
 
   // With longer windows than before, the oldest open one starts before the rows that `from` restores.

@@ -1,9 +1,6 @@
 #include "streams/kafka/retention.h"
 
-#include <fmt/format.h>
-
 #include <algorithm>
-#include <charconv>
 
 #include "common/io/loop.h"
 #include "common/rdkafka/topics.h"
@@ -13,50 +10,17 @@ namespace edgelog::streams {
 
 Result<RetentionPolicy> retention_policy(KafkaReader& reader, const std::string& topic, const KafkaSettings& kafka) {
   auto settings = TAKE(rdkafka::topic_settings(reader.handle(), topic, kafka.request_ms));
-  const auto duration = [&](const std::string& name) -> std::optional<Millis> {
-    const std::string& text = settings[name];
-    Millis millis = 0;
-    if (std::from_chars(text.data(), text.data() + text.size(), millis).ec != std::errc()) return std::nullopt;
-    return millis < 0 ? end_of_time : std::min(millis, end_of_time);
-  };
-  RetentionPolicy policy{duration("retention.ms"), settings["retention.bytes"] == "-1", std::nullopt};
-  if (settings["cleanup.policy"].find("compact") != std::string::npos)
-    policy.compaction_lag = duration("min.compaction.lag.ms").value_or(0);
-  policy.deletes = settings["cleanup.policy"] != "compact";
-  return policy;
+  return policy_of(std::move(settings));
 }
 
-// Beyond what a window reads, the log needs room for the outage of a site: a day, or for short windows their reach.
 Result<std::string> too_short_retention(KafkaReader& reader, const Assignment& task, Lake* lake) {
-  constexpr Millis outage_min = 86'400'000, hour = 3'600'000;
   const Query& query = task.query;
   for (const std::string& topic : query.windows ? query.topics() : std::vector<std::string>()) {
-    const Millis margin = margin_before(query, topic), reach = reach_of(query, topic);
-    const Millis needed = reach + std::min(reach, outage_min);
     const auto policy = TAKE(retention_policy(reader, topic, task.environment.kafka));
-    const bool compacts_early = policy.compaction_lag.value_or(end_of_time) < needed;
-    if (!compacts_early && (!policy.deletes || policy.age_max.value_or(end_of_time) >= needed)) continue;
+    const Status lasts = check_input_lasts(query, topic, policy);
+    if (lasts) continue;
     const Result<bool> is_kept = lake == nullptr ? false : lake->keeps(topic);
-    if (!is_kept || *is_kept) continue;  // A log that does not answer is reported elsewhere.
-    const auto text_of_span = [](Millis span) { return config::write_duration(milliseconds(span)); };
-    const Millis advised = needed > hour ? (needed + outage_min - 1) / outage_min * outage_min : hour;
-    const std::string as_table =
-        compacts_early && margin == 0 && query.topics().size() > 1
-            ? fmt::format(
-                  "topic {0} is compacted, and from.{0} gives each window only the records written in it; to "
-                  "join its current rows, write tables.{0} = {{ topic = \"{0}\", fields = {{ ... }} }} "
-                  "instead. Otherwise ",
-                  topic)
-            : "";
-    return fmt::format(
-        "{}: {}it cannot correct its windows after an outage: {}, but topic {} keeps its records for only {}; raise "
-        "its "
-        "{} to at least {}, or {}",
-        query.path, as_table,
-        margin > 0 ? "a view looks back " + text_of_span(margin) : "its windows are " + query.grid, topic,
-        text_of_span(compacts_early ? *policy.compaction_lag : *policy.age_max),
-        compacts_early ? "min.compaction.lag.ms" : "retention.ms", text_of_span(advised),
-        margin > 0 ? "look back less" : "keep the topic in a lake");
+    if (is_kept && !*is_kept) return lasts.error().what;  // A log that does not answer is reported elsewhere.
   }
   return std::string();
 }

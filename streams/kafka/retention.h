@@ -9,16 +9,9 @@
 #include "streams/engine/site_histories.h"
 #include "streams/kafka/assignment.h"
 #include "streams/lake/lake.h"
+#include "streams/query/admission.h"
 
 namespace edgelog::streams {
-
-// What a topic's settings let the log delete. All is unset for a user who may not read them.
-struct RetentionPolicy {
-  std::optional<Millis> age_max;         // end_of_time: unlimited
-  bool by_age_only = false;              // there is no limit on its size
-  std::optional<Millis> compaction_lag;  // set if it is compacted
-  bool deletes = true;                   // false if it is only compacted
-};
 
 Result<RetentionPolicy> retention_policy(KafkaReader& reader, const std::string& topic, const KafkaSettings& kafka);
 

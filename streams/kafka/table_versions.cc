@@ -36,7 +36,7 @@ TableVersions::TableVersions(const Assignment& task, Select& select) : task_(tas
 }
 
 // The versions of a table that the query no longer joins stay in the topic, for a rollback.
-Status TableVersions::restore(const std::string& value, bool is_void) {
+Status TableVersions::restore(const std::string& value, Origin origin) {
   const auto stored = json::Object::parse(value);
   if (!stored || stored->integer("v") != 1 || (stored->nested("row").empty() && stored->nested("columns").empty()))
     return Error{Code::corrupt,
@@ -51,8 +51,11 @@ Status TableVersions::restore(const std::string& value, bool is_void) {
   const bool is_row = stored->has("row");
   RowVersions& versions = is_row ? history.rows() : history.columns();
   const RowVersions::Key key{stored->nested(is_row ? "row" : "columns"), number("from_ms", no_time)};
-  versions.restore(key, {number("until_ms", end_of_time), number("count", 1)});
-  if (is_void) versions.remove(key);
+  const RowVersions::Stay stay{number("until_ms", end_of_time), number("count", 1)};
+  versions.restore(key, stay);
+  if (origin != Origin::own) versions.remove(key);
+  // Written again, it is this query's own, and no later query of the same name takes it.
+  if (origin == Origin::migrated) versions.set(key.first, {key.second, stay.until}, stay.count);
   return Ok{};
 }
 
@@ -60,14 +63,19 @@ Status TableVersions::read_stored(KafkaReader& reader, const UndoneList& undone,
                                   const std::atomic<bool>& stop) {
   struct Stored {
     std::string value;
-    bool is_erased = false;
+    Origin origin = Origin::own;
   };
   std::map<std::string, Stored, std::less<>> newest;  // by key
   const std::string own = task_.name() + ':';
+  const auto origin_of = [&](const Record& record) {
+    if (undone.hides(reader, record)) return Origin::revoked;
+    if (!reader.header(record, std::string(ops::migrated_header)).empty()) return Origin::migrated;
+    return is_new ? Origin::revoked : Origin::own;
+  };
   const auto take = [&](const Record& record) -> Status {
     if (!record.key || !record.key->starts_with(own)) return Ok{};
     if (record.value)
-      newest[std::string(*record.key)] = {std::string(*record.value), undone.hides(reader, record)};
+      newest[std::string(*record.key)] = {std::string(*record.value), origin_of(record)};
     else
       newest.erase(std::string(*record.key));
     return Ok{};
@@ -75,7 +83,7 @@ Status TableVersions::read_stored(KafkaReader& reader, const UndoneList& undone,
   auto scan = TAKE(Scan::since(reader, {{ops::tables_topic_of(query_.name), 0}}, no_time));
   TRY(scan.finish(take, stop));
   for (; !newest.empty(); newest.erase(newest.begin()))
-    TRY(restore(newest.begin()->second.value, is_new || newest.begin()->second.is_erased));
+    TRY(restore(newest.begin()->second.value, newest.begin()->second.origin));
   return Ok{};
 }
 
@@ -90,7 +98,18 @@ Status TableVersions::open(Publisher& publisher, KafkaReader& reader, const Undo
     uncorrected_ = hull_of(uncorrected_, {checkpoint.unknown_from, checkpoint.unknown_to});
   }
   for (TableHistory& history : histories_) history.forget_erased(obeyed);
-  return follow(start.is_new ? no_time : oldest_open(start.checkpoints, query_.windows));
+  return start.is_new ? begin_histories() : follow(oldest_open(start.checkpoints, query_.windows));
+}
+
+// The present rows count for all earlier time, except for a past that has come along from another cluster.
+Status TableVersions::begin_histories() {
+  const Millis now = io::wall_now().value();
+  for (TableHistory& history : histories_) {
+    TRY(history.follow(history.columns().all().empty() ? no_time : query_.windows.first_containing(now), now));
+    const Ranges unknown = history.unknown_windows();
+    for (const Range windows : unknown.all()) TRY(history.backdate(windows, {""}));
+  }
+  return Ok{};
 }
 
 Status TableVersions::follow(Millis open) {
@@ -180,12 +199,15 @@ void TableVersions::stamp(Checkpoint& checkpoint) const {
   checkpoint.unknown_to = uncorrected_.to;
 }
 
+std::string lacks_tables_topic(const Query& query, std::string_view what) {
+  return fmt::format(
+      "{}: it cannot keep {}, since its login may not create topic {}; repeat `edgelog user add` for that login with "
+      "--role streams, and reload the service",
+      query.path, what, ops::tables_topic_of(query.name));
+}
+
 std::string TableVersions::problem() const {
-  if (!is_stored_)
-    return fmt::format(
-        "{}: it cannot keep the versions of its lookup tables, since its login may not create topic {}; repeat "
-        "`edgelog user add` for that login with --role streams, and reload the service",
-        query_.path, ops::tables_topic_of(query_.name));
+  if (!is_stored_) return lacks_tables_topic(query_, "the versions of its lookup tables");
   if (uncorrected_.empty()) return {};
   const auto show_time = [](Millis time) { return text::format_iso8601(WallMillis{time}); };
   return fmt::format(

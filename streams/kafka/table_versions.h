@@ -9,6 +9,9 @@
 
 namespace edgelog::streams {
 
+// The problem of a query whose login may not use that topic.
+std::string lacks_tables_topic(const Query& query, std::string_view what);
+
 class TableVersions {
  public:
   // For each table, which of its present rows count for past windows too. It may be empty.
@@ -20,7 +23,7 @@ class TableVersions {
   TableHistory* history(std::size_t table) { return histories_.empty() ? nullptr : &histories_[table]; }
   struct Start {
     const std::vector<Checkpoint>& checkpoints;
-    bool is_new = false;  // Stored versions are then those of an earlier query with this name.
+    bool is_new = false;  // Stored versions are then those of an earlier query with this name, or were migrated.
   };
   // Once the tables are loaded, and earlier owners are fenced.
   Status open(Publisher& publisher, KafkaReader& reader, const UndoneList& undone, Start start,
@@ -49,8 +52,12 @@ class TableVersions {
   std::string problem() const;
 
  private:
+  // Of a stored version. `revoked`: it was erased, or belongs to an earlier query of this name.
+  enum class Origin : std::uint8_t { own, migrated, revoked };
+
   Status read_stored(KafkaReader& reader, const UndoneList& undone, bool is_new, const std::atomic<bool>& stop);
-  Status restore(const std::string& value, bool is_void);
+  Status restore(const std::string& value, Origin origin);
+  Status begin_histories();
   Result<std::size_t> send_unsaved(Publisher& publisher, std::size_t table, RowVersions& versions) const;
 
   const Assignment& task_;

@@ -4,6 +4,7 @@
 #include <set>
 
 #include "common/io/loop.h"
+#include "common/meter/running_counter.h"
 #include "common/text/iso8601.h"
 #include "common/uplink/names.h"
 #include "ops/kafka/undone_entries.h"
@@ -50,6 +51,15 @@ Status fetch_run(KafkaReader& reader, const Place& place, const RecordPlaces::ma
   return scan.finish(take, stop);
 }
 
+// The console moves a new replacement to its jump.
+Range time_of_jump(const meter::Replacement& one) { return {one.at_ms, one.at_ms + 1}; }
+
+// Version 0.10 stored the time as it was entered, and the replacement has counted at a jump near that.
+Range possible_times_of_jump(const meter::Replacement& one) {
+  const Millis reach = one.old_last && one.new_first ? meter::replacement_reach_ms : meter::vague_replacement_reach_ms;
+  return {one.at_ms - reach, one.at_ms + reach + 1};
+}
+
 }  // namespace
 
 void ErasedOffsets::add(std::int64_t offset, Millis timestamp, std::int64_t entry) {
@@ -72,14 +82,14 @@ void UndoneList::take_replacements(const Record& record, const ops::ListedReplac
   if (query_.silence == 0) return;
   auto& entries = replacements_[std::string(*record.key)];
   entries.erase(entries.lower_bound(record.offset), entries.end());  // The list may be read again.
-  const auto note_difference = [&](const ops::ListedReplacements& all, const meter::Replacements& except) {
+  const auto note_difference = [&](const ops::ListedReplacements& all, const meter::Replacements& except, auto times) {
     for (const meter::Replacement& one : all.replaced)
       if (std::ranges::count(except, one) == 0 && text::is_calendar_time(one.at_ms))
-        changes_.push_back({record.offset, Change::Kind::replacement, all.topic, {one.at_ms, one.at_ms + 1}});
+        changes_.push_back({record.offset, Change::Kind::replacement, all.topic, times(one)});
   };
   const ops::ListedReplacements former = entries.empty() ? ops::ListedReplacements{} : entries.rbegin()->second;
-  note_difference(listed, former.replaced);
-  note_difference(former, listed.replaced);
+  note_difference(listed, former.replaced, time_of_jump);
+  note_difference(former, listed.replaced, possible_times_of_jump);
   entries.emplace(record.offset, listed);
 }
 
@@ -125,13 +135,9 @@ Status UndoneList::read_if_grown(rd_kafka_t* asker, const std::atomic<bool>& sto
   const Place place{name, 0};
   const auto ends = TAKE(rdkafka::list_offsets(asker, {place}, RD_KAFKA_OFFSET_END, undone_wait_ms));
   if (ends.at(place) == position()) return Ok{};
-  const auto note = [this](const Record& record) -> Status {
-    take(record);
-    return Ok{};
-  };
-  Status read = topic_.read_on(note, stop);
-  topic_.disconnect();
-  return read;
+  const auto reader = TAKE(open_reader(kafka_, query_));
+  Status read = topic_.read_on(*reader, [this](const Record& record) { take(record); }, stop);
+  return read || read.error().code != Code::denied ? read : Ok{};
 }
 
 Status UndoneList::read_on(rd_kafka_t* asker, const std::atomic<bool>& stop) {

@@ -6,9 +6,10 @@
 #include <utility>
 #include <vector>
 
+#include "common/rdkafka/follower.h"
 #include "ops/kafka/recomputations.h"
 #include "ops/kafka/replacements.h"
-#include "streams/kafka/side_topic.h"
+#include "streams/kafka/assignment.h"
 
 namespace edgelog::streams {
 
@@ -45,13 +46,15 @@ class UndoneList {
     RecordPlaces places = {};
   };
 
-  UndoneList(const KafkaSettings& kafka, const Query& query) : query_(query), topic_(kafka, query, name) {}
+  UndoneList(const KafkaSettings& kafka, const Query& query) : kafka_(kafka), query_(query) {}
 
   // `asker` only looks for the list's end. A client that is fetching would answer only after its fetch.
   Status read_on(rd_kafka_t* asker, const std::atomic<bool>& stop);
   // The same, but once a second at most, and an error only postpones it.
   void follow(rd_kafka_t* asker, const std::atomic<bool>& stop);
   std::int64_t position() const { return topic_.position(); }
+  // Whether the list has begun again since the last call, so that its entries have other offsets.
+  bool take_replaced() { return std::exchange(was_replaced_, false); }
   // Those before position() that were not taken yet.
   std::vector<Change> take_changes();
   // Whether `edgelog replay` may have listed records for this query.
@@ -84,9 +87,10 @@ class UndoneList {
   void take_recomputation(const Record& record);
   bool concerns(const std::string& topic) const;
 
+  const KafkaSettings& kafka_;
   const Query& query_;
-  SideTopic topic_;
-  bool exists_ = false, has_replays_ = false;
+  rdkafka::Follower topic_{name, stall_max, [this] { was_replaced_ = true; }};
+  bool was_replaced_ = false, exists_ = false, has_replays_ = false;
   std::optional<Recomputation> recomputation_;
   Instant next_read_{};
   std::map<Place, ErasedOffsets> erased_;

@@ -102,7 +102,8 @@ void Upstream::check_zone(const std::string& topic, const std::string& name, con
   constexpr Millis clock_change = 3'600'000;
   const Query& query = task_.query;
   if (!query.windows || checkpoint.done <= 0 || !text::is_calendar_time(checkpoint.done) ||
-      zone_in(checkpoint.grid) == zone_in(query.grid))
+      zone_in(checkpoint.grid) == zone_in(query.grid) ||
+      (query.sites && checkpoint.zone.starts_with(zone_of_each_site)))
     return;
   const bool in_from =
       std::ranges::any_of(query.sources, [&](const Source& each) { return each.topic == topic && !each.around; });

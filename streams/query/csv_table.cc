@@ -135,7 +135,8 @@ Result<std::string> settle_field(Field& field, DateColumn& dates, std::string_vi
 
 Status read_csv(const TableSpec& spec, const std::function<DateUse(std::string_view column)>& use_of,
                 const std::function<Status(const std::vector<Field>&)>& begin,
-                const std::function<Status(std::string_view cells)>& add, std::string& doubt) {
+                const std::function<Status(std::string_view cells)>& add, std::string& doubt,
+                const std::shared_ptr<const std::string>& bytes) {
   std::optional<text::Encoding> encoding;
   if (!spec.encoding.empty()) {
     auto named = TAKE(text::Encoding::named(spec.encoding));
@@ -145,7 +146,7 @@ Status read_csv(const TableSpec& spec, const std::function<DateUse(std::string_v
   form.delimiter = ',';
   form.short_rows = true;
   for (const Field& field : spec.fields) form.wanted.push_back(field.name);
-  const auto open = [&] { return csv::TableFile::open({spec.file, nullptr}, form, encoding ? &*encoding : nullptr); };
+  const auto open = [&] { return csv::TableFile::open({spec.file, bytes}, form, encoding ? &*encoding : nullptr); };
   auto first = TAKE(open());
   auto second = open();
   if (!second || first.columns() != second->columns()) return Error{Code::io, spec.file + " changed while it was read"};

@@ -3,21 +3,11 @@
 #include <fmt/format.h>
 
 #include "common/json/writer.h"
-#include "common/text/numbers.h"
 
 namespace edgelog::streams {
 
 Output retraction(std::string key, Millis window) {
-  return {std::move(key), fmt::format(R"({}{},"retracted":true}})", window_member, window), window};
-}
-
-// No result ends like this, because a column must not be named `retracted`.
-bool is_retraction(std::string_view value) { return value.ends_with(R"(,"retracted":true})"); }
-
-std::optional<Millis> window_of(std::string_view value) {
-  if (!value.starts_with(window_member)) return std::nullopt;
-  const Millis start = text::number_in(value.substr(window_member.size()), no_time);
-  return start > no_time && start < end_of_time ? std::optional(start) : std::nullopt;
+  return {std::move(key), fmt::format("{}{}{}", window_member, window, text::retraction_ending), window};
 }
 
 std::string flat_json(const Output& result) {

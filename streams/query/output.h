@@ -6,31 +6,26 @@
 #include <string_view>
 #include <vector>
 
+#include "common/text/results.h"
 #include "streams/core/doubts.h"
 #include "streams/query/query.h"
 
 namespace edgelog::streams {
 
-inline constexpr const char* task_header = "edgelog.query";
-inline constexpr const char* writer_header = "edgelog.writer";  // on a sample of the results without task_header
-inline constexpr const char* early_header = "edgelog.early";    // the member `final` is ours, and no column
-inline constexpr const char* row_header = "edgelog.row";
-inline constexpr const char* replaces_header = "edgelog.replaces";
-inline constexpr const char* correction_header = "edgelog.correction";  // so that it is taken for no command
-inline constexpr const char* windows_header = "edgelog.windows";        // Query::grid, on a sample of the results
-inline constexpr const char* rules_header = "edgelog.rules";            // rules_text(), on the same sample
-inline constexpr const char* mark_header = "edgelog.mark";              // core/marks.h
-inline constexpr const char* again_header = "edgelog.again";            // core/replay.h
-inline constexpr const char* source_header = "edgelog.relay";           // engine/relay.h
-inline constexpr const char* basis_header = "edgelog.basis";            // engine/site_histories.h
+using text::again_header, text::correction_header, text::early_header, text::replaces_header, text::row_header;
+using text::early_ending, text::final_ending, text::is_retraction, text::window_member, text::window_of;
+
+inline constexpr const char* task_header = text::query_header;
+inline constexpr const char* source_header = text::relay_header;  // engine/relay.h
+inline constexpr Millis source_timestamp_step = text::relay_timestamp_step;
+inline constexpr const char* writer_header = "edgelog.writer";    // on a sample of the results without task_header
+inline constexpr const char* windows_header = "edgelog.windows";  // Query::grid, on a sample of the results
+inline constexpr const char* rules_header = "edgelog.rules";      // rules_text(), on the same sample
+inline constexpr const char* mark_header = "edgelog.mark";        // core/marks.h
+inline constexpr const char* basis_header = "edgelog.basis";      // engine/site_histories.h
 inline constexpr const char* absence_header =
-    "edgelog.absence";  // until when a site must be heard for its silence to count
-// Looking for a header is dear. A result with source_header has a multiple of this as its timestamp, as few events do.
-inline constexpr Millis source_timestamp_step = 10;
+    "edgelog.absence";                                    // until when a site must be heard for its silence to count
 inline constexpr std::size_t result_bytes_max = 900'000;  // fits a broker's default limit
-inline constexpr std::string_view window_member = R"({"window_start_ms":)";
-// With `early`, one of these ends each result.
-inline constexpr std::string_view early_ending = R"(,"final":false})", final_ending = R"(,"final":true})";
 
 struct Output {
   std::string key;  // empty: none
@@ -47,14 +42,12 @@ struct Output {
 
 // Its `time`, the zone of its SELECT if that has one, and `strict`: "record,lenient", or "event,Asia/Tokyo,strict".
 inline std::string rules_text(const Query& query) {
-  const std::string zone = query.reads_local_time && query.zone ? ',' + query.zone_name : "";
+  const std::string zone = query.sites || (query.reads_local_time && query.zone) ? ',' + query.clock_zone() : "";
   return std::string(name_of(query.time_source)) + zone + (query.strict ? ",strict" : ",lenient");
 }
 
 // Says that a corrected window no longer has a result for `key`.
 Output retraction(std::string key, Millis window);
-bool is_retraction(std::string_view value);
-std::optional<Millis> window_of(std::string_view value);
 // Key and value as one JSON object, for people.
 std::string flat_json(const Output& result);
 

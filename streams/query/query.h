@@ -2,6 +2,7 @@
 // A query as its file describes it. docs/reference/query-file.md explains the keys.
 #include <cstddef>
 #include <map>
+#include <memory>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -87,6 +88,8 @@ struct TableSpec {
   std::string place;              // "FILE:LINE: tables.NAME"
 };
 
+class SiteClocks;
+
 struct Query {
   std::string name, path;
   std::string text;  // the whole file, normalised: tells whether it has changed
@@ -100,7 +103,8 @@ struct Query {
   Length size, every;
   Windows windows;
   std::optional<Zone> zone;
-  std::string zone_name;
+  std::string zone_name;              // with `sites`, there may be several, with commas
+  std::shared_ptr<SiteClocks> sites;  // null unless each site has its own zone
   // Where the windows begin and end, such as "1d in Europe/Amsterdam". It is stored, and equal for equal windows.
   std::string grid = "none";
   SessionSpec session;
@@ -131,7 +135,12 @@ struct Query {
   bool lacks_zone() const { return !zone && (has_days() || reads_local_time); }
   // Gives it the zone that it lacks. Windows shorter than a day stay as they are. False if the zone is unknown.
   bool set_zone(const std::string& known_name);
-  // The zone of its SELECT, or no_zone if that needs none.
+  // The same for a zone of the sites. UTC, or an empty name, leaves the query as it is.
+  Status take_zone(const std::string& site_zone);
+  bool has_several_zones() const;
+  // Those of the zone whose sites are being computed.
+  const Windows& local_windows() const;
+  // The zone of its SELECT, or no_zone if that needs none. With `sites`, see zone_of_each_site.
   std::string clock_zone() const;
   std::vector<std::string> topics() const;  // of the sources, each once
   // How much of one set of rows stays in memory; the rest goes to scratch files.

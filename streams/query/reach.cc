@@ -44,7 +44,9 @@ Millis needs_nothing_before(const Query& query, const std::string& topic, Millis
 
 Millis reach_of(const Query& query, const std::string& topic) {
   // A calendar's lengths are the usual ones, and a month may have a thirtieth more.
-  const auto longest = [](const Windows& windows) { return windows.size + (windows.calendar ? windows.size / 30 : 0); };
+  const auto longest = [](const Windows& windows) {
+    return windows.size + (windows.calendar || windows.zones ? windows.size / 30 : 0);
+  };
   const Millis session = forms_sessions(query, topic) ? longest(query.session.cut) : 0;
   return longest(query.windows) + query.after + std::max(margin_before(query, topic), session);
 }

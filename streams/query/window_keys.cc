@@ -6,6 +6,7 @@
 #include "common/text/numbers.h"
 #include "streams/query/calendars.h"
 #include "streams/query/keys.h"
+#include "streams/query/site_clocks.h"
 #include "streams/query/tokens.h"
 
 namespace edgelog::streams {
@@ -122,7 +123,12 @@ void read_early(const config::Table& root, Query& query) {
 
 bool Query::has_days() const { return windows && windows.every % day_ms == 0; }
 
+bool Query::has_several_zones() const { return sites && sites->all().size() > 1; }
+
+const Windows& Query::local_windows() const { return sites ? sites->current().windows : windows; }
+
 std::string Query::clock_zone() const {
+  if (sites) return std::string(zone_of_each_site) + sites->usual();
   if (!reads_local_time) return std::string(no_zone);
   return zone ? zone_name : "UTC";
 }
@@ -132,6 +138,12 @@ bool Query::set_zone(const std::string& known_name) {
   zone_name = known_name;
   if (has_days()) lay_out_windows(*this);
   return zone.has_value();
+}
+
+Status Query::take_zone(const std::string& site_zone) {
+  if (site_zone.empty() || site_zone == "UTC" || set_zone(site_zone)) return Ok{};
+  return Error{Code::invalid,
+               fmt::format("{}: this machine does not know the time zone {}; install tzdata", path, site_zone)};
 }
 
 Millis read_span(const config::Table& table, std::string_view key, Millis fallback) {

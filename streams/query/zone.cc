@@ -24,6 +24,8 @@ std::optional<Zone> Zone::named(const std::string& name) {
   return zone;
 }
 
+void Zone::become(const Zone& other) { *rules_ = *other.rules_; }
+
 Millis Zone::to_local(Millis time) const {
   const cctz::time_point<cctz::seconds> second(cctz::seconds(divide_down(time, 1'000)));
   return time + Millis{rules_->zone.lookup(second).offset} * 1'000;

@@ -18,10 +18,12 @@ class Zone {
   Millis to_local(Millis time) const;
   // A local time that occurs twice gives the first of them, and one that is skipped gives the moment of the change.
   Millis from_local(Millis local) const;
+  // This zone and all its copies get the rules of `other`. They must then stay on one thread.
+  void become(const Zone& other);
 
  private:
   struct Rules;
-  std::shared_ptr<const Rules> rules_;
+  std::shared_ptr<Rules> rules_;
 };
 
 }  // namespace edgelog::streams

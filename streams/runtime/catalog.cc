@@ -6,6 +6,8 @@
 #include <filesystem>
 
 #include "common/base/log.h"
+#include "ops/adapters/site_zones.h"
+#include "ops/adapters/worker_login.h"
 #include "streams/runtime/topic_id.h"
 
 namespace edgelog::streams {
@@ -61,6 +63,11 @@ Catalog::Catalog(Environment environment, std::string directory, http::Readiness
     : environment_(std::move(environment)), directory_(std::move(directory)), readiness_(readiness) {
   environment_.home = home_of(directory_);
   environment_.topic_id = [this](const std::string& topic) { return topic_id_of(environment_.kafka, topic); };
+  const KafkaSettings& kafka = environment_.kafka;
+  if (const auto login = ops::worker_login(kafka.brokers, kafka.properties, milliseconds(kafka.request_ms)))
+    environment_.zone_labels = [zones = std::make_shared<ops::SiteZoneFollower>(*login)](Duration age_max) {
+      return zones->read(age_max);
+    };
   environment_.links = [this] { return roster_.links(); };
   environment_.are_links_current = [this] { return roster_.is_current(); };
 }

@@ -6,9 +6,9 @@
 #include <algorithm>
 
 #include "common/text/strings.h"
-#include "ops/adapters/site_zones.h"
-#include "ops/adapters/worker_login.h"
 #include "streams/kafka/edits.h"
+#include "streams/kafka/kept_zones.h"
+#include "streams/query/grid.h"
 
 namespace edgelog::streams {
 namespace {
@@ -21,16 +21,6 @@ struct EarlierRun {
   std::string zone = {};  // as Checkpoint::zone; empty: UTC
 };
 using MaybeEarlierRun = std::optional<EarlierRun>;
-
-struct GridParts {
-  std::string lengths, zone;
-};
-
-GridParts parts_of_grid(const std::string& grid) {
-  constexpr std::string_view separator = " in ";
-  const std::size_t at = grid.find(separator);
-  return {grid.substr(0, at), at == std::string::npos ? "UTC" : grid.substr(at + separator.size())};
-}
 
 // An offset that an operator has moved has no metadata. Those of topics that the query no longer reads are older.
 const GroupCheckpoints::value_type* newest_checkpoint(const GroupCheckpoints& checkpoints) {
@@ -78,47 +68,53 @@ Result<MaybeEarlierRun> earlier_run(const Assignment& task, const GroupCheckpoin
                           checkpoint.rules == Checkpoint::strict, checkpoint.grid, checkpoint.zone});
 }
 
-// Days in another zone would cut through those of a query whose results this one reads. Empty if it reads none.
-Result<std::string> zone_of_writers(const Assignment& task, GroupReader& groups) {
+bool follows_sites(const EarlierRun& run) { return run.zone.starts_with(zone_of_each_site); }
+
+// Days in another zone would cut through those of a query whose results this one reads.
+Result<MaybeEarlierRun> writer_of_days(const Assignment& task, GroupReader& groups) {
   for (const std::string& name : task.environment.links()->writers(task.query.name)) {
     const auto checkpoints = TAKE(groups.read(offsets_group(name)));
     const auto* const newest = newest_checkpoint(checkpoints);
-    const GridParts grid = parts_of_grid(newest == nullptr ? "" : newest->second.grid);
-    if (grid.lengths.ends_with('d') || grid.lengths.ends_with('w') || grid.lengths.ends_with("mo")) return grid.zone;
+    const std::string lengths = parts_of_grid(newest == nullptr ? "" : newest->second.grid).lengths;
+    if (lengths.ends_with('d') || lengths.ends_with('w') || lengths.ends_with("mo"))
+      return MaybeEarlierRun(EarlierRun{.grid = newest->second.grid, .zone = newest->second.zone});
   }
-  return std::string();
+  return MaybeEarlierRun();
 }
 
-Result<std::string> zone_of_sites(const Assignment& task) {
-  const KafkaSettings& kafka = task.environment.kafka;
-  const auto login = ops::worker_login(kafka.brokers, kafka.properties, milliseconds(kafka.request_ms));
-  const auto zones = TAKE(login ? ops::read_site_zones(*login) : ops::SiteZones{});
-  if (!zones.differ()) return zones.common();
-  const Query& query = task.query;
-  return Error{
-      Code::invalid,
-      fmt::format("{}: its {} need a time zone, and the sites have several ({}); add one, such as zone = \"{}\"",
-                  query.path, query.has_days() ? "windows (" + query.grid + ")" : "dates and times of day",
-                  fmt::join(zones.names, ", "), *zones.names.begin())};
+// The run whose zone the query has to take over, if there is one.
+Result<MaybeEarlierRun> model_for_zone(const Assignment& task, const MaybeEarlierRun& earlier, GroupReader& groups) {
+  if (!task.query.has_days()) return earlier && earlier->zone != no_zone ? earlier : std::nullopt;
+  if (earlier && (earlier->grid.empty() || parts_of_grid(earlier->grid).lengths == task.query.grid)) return earlier;
+  return writer_of_days(task, groups);
 }
 
-Result<std::string> zone_of_days(const Assignment& task, const MaybeEarlierRun& earlier, GroupReader& groups) {
-  if (earlier && (earlier->grid.empty() || parts_of_grid(earlier->grid).lengths == task.query.grid))
-    return parts_of_grid(earlier->grid).zone;
-  const auto zone = TAKE(zone_of_writers(task, groups));
-  return zone.empty() ? zone_of_sites(task) : zone;
+Status take_only_zone(const std::set<std::string>& zones, Query& query) {
+  if (zones.size() > 1) return lacks_common_zone(query, zones);
+  return zones.empty() ? Ok{} : query.take_zone(*zones.begin());
 }
 
-Result<std::string> zone_of_select(const Assignment& task, const MaybeEarlierRun& earlier) {
-  return earlier && earlier->zone != no_zone ? earlier->zone : zone_of_sites(task);
+Status give_each_site_its_zone(const Assignment& task, const MaybeEarlierRun& earlier, std::string usual, Query& query,
+                               const std::atomic<bool>& stop) {
+  SiteClocks::Start start{task.environment.zone_labels, std::move(usual)};
+  const bool goes_on = earlier && follows_sites(*earlier);
+  if (query.has_days()) TRY(read_kept_zones(task, !goes_on, start, stop));
+  return SiteClocks::give_to(query, std::move(start));
 }
 
-Status settle_zone(const Assignment& task, const MaybeEarlierRun& earlier, GroupReader& groups, Query& query) {
-  const auto zone = query.has_days() ? zone_of_days(task, earlier, groups) : zone_of_select(task, earlier);
-  TRY(zone);
-  if (zone->empty() || *zone == "UTC" || query.set_zone(*zone)) return Ok{};
-  return Error{Code::invalid,
-               fmt::format("{}: this machine does not know the time zone {}; install tzdata", query.path, *zone)};
+Status settle_zone(const Assignment& task, const MaybeEarlierRun& earlier, GroupReader& groups, Query& query,
+                   const std::atomic<bool>& stop) {
+  const auto model = TAKE(model_for_zone(task, earlier, groups));
+  if (model && task.keeps_to_sites && follows_sites(*model))
+    return give_each_site_its_zone(task, earlier, model->zone.substr(zone_of_each_site.size()), query, stop);
+  if (model && query.has_days()) {
+    const std::vector<std::string> zones = text::split(parts_of_grid(model->grid).zones, ',');
+    return take_only_zone({zones.begin(), zones.end()}, query);
+  }
+  if (model && !follows_sites(*model)) return query.take_zone(model->zone);
+  const auto labels = TAKE(task.environment.zone_labels(Duration{}));
+  if (task.keeps_to_sites) return give_each_site_its_zone(task, earlier, common_zone_in(*labels), query, stop);
+  return take_only_zone(zones_in(*labels), query);
 }
 
 std::string warning_about(const Query& in_file, const Query& settled) {
@@ -134,6 +130,12 @@ std::string warning_about(const Query& in_file, const Query& settled) {
 }
 
 }  // namespace
+
+Status give_new_zone(Query& query, bool keeps_to_sites, const std::shared_ptr<const ZoneLabels>& labels) {
+  if (!query.lacks_zone()) return Ok{};
+  if (!keeps_to_sites) return take_only_zone(zones_in(*labels), query);
+  return SiteClocks::give_to(query, {[labels](Duration) { return labels; }, common_zone_in(*labels)});
+}
 
 Result<bool> has_run(const Assignment& task, const std::atomic<bool>& stop) {
   const auto checkpoints = TAKE(GroupReader(task.environment.kafka).read(offsets_group(task.query)));
@@ -151,7 +153,7 @@ Result<SettledQuery> settle_defaults(const Assignment& task, const std::atomic<b
   if (has_run_with_former_time(query, checkpoints)) query.time_source = *query.former_time;
   if (earlier && query.has_default_time) query.time_source = earlier->time;
   if (earlier && query.has_default_strict) query.strict = earlier->strict;
-  if (query.lacks_zone()) TRY(settle_zone(task, earlier, groups, query));
+  if (query.lacks_zone()) TRY(settle_zone(task, earlier, groups, query, stop));
   settled.warning = warning_about(task.query, query);
   return settled;
 }

@@ -14,7 +14,9 @@ struct SettledQuery {
 };
 
 Result<bool> has_run(const Assignment& task, const std::atomic<bool>& stop);
-// Code::invalid if a new query needs a zone, and the sites have several.
+// Code::invalid if a new query needs one zone for all sites, and they have several.
 Result<SettledQuery> settle_defaults(const Assignment& task, const std::atomic<bool>& stop);
+// What that does to the zone of a query in a new installation whose sites have these labels.
+Status give_new_zone(Query& query, bool keeps_to_sites, const std::shared_ptr<const ZoneLabels>& labels);
 
 }  // namespace edgelog::streams

@@ -6,6 +6,7 @@
 #include "common/base/log.h"
 #include "common/io/loop.h"
 #include "common/worker/wait.h"
+#include "streams/query/admission.h"
 #include "streams/runtime/keeper.h"
 
 namespace edgelog::streams {
@@ -18,12 +19,15 @@ std::int32_t count_partitions(const std::vector<Place>& places, const Source& so
       std::count_if(places.begin(), places.end(), [&](const Place& place) { return place.topic == source.topic; }));
 }
 
-// Only its task learns whether the query has run without being strict.
-Status check_select(Query query, const std::string& directory, const std::atomic<bool>& stop) {
+// Returns keeps_to_sites(). Only its task learns whether the query has run without being strict.
+Result<bool> check_select(Query query, const std::string& directory, const std::atomic<bool>& stop) {
   const auto select = open_select(query, directory, stop);
-  if (select) return Ok{};
+  if (select) return keeps_to_sites(query, **select);
+  if (!query.has_default_strict) return select.error();
   query.strict = false;
-  return query.has_default_strict && open_select(query, directory, stop) ? Status(Ok{}) : Status(select.error());
+  const auto lenient = open_select(query, directory, stop);
+  if (!lenient) return select.error();
+  return keeps_to_sites(query, **lenient);
 }
 
 }  // namespace
@@ -55,7 +59,8 @@ void QueryJob::stop() {
 }
 
 Status QueryJob::run(const std::atomic<bool>& stop) {
-  TRY(check_select(query_, environment_.data, stop));  // an instance that cannot run the query must not be given it
+  // An instance that cannot run the query must not be given it.
+  keeps_to_sites_ = TAKE(check_select(query_, environment_.data, stop));
   TRY(wait_for_topics(stop));
   if (stop) return Ok{};
   const auto member = TAKE(join());
@@ -111,9 +116,9 @@ Status QueryJob::follow(KafkaReader& member, const std::atomic<bool>& stop) {
 // Stops the tasks if partitions were added; they start again with all of them.
 Status QueryJob::look_at_topics(KafkaReader& reader) {
   const auto inputs = TAKE(input_partitions(reader, query_));
-  for (const Source& source : query_.sources)
-    if (query_.split && count_partitions(inputs, source) != count_partitions(inputs, query_.sources.front()))
-      return Error{Code::invalid, query_.path + ": split = true needs input topics with equal numbers of partitions"};
+  std::map<std::string, std::int64_t> partitions;
+  for (const Source& source : query_.sources) partitions[source.topic] = count_partitions(inputs, source);
+  TRY(check_inputs_align(query_, partitions));
   std::size_t table_partitions = 0;
   for (const TableSpec& table : query_.tables) {
     const auto places = table.topic.empty() ? std::vector<Place>() : reader.partitions(table.topic);
@@ -130,6 +135,7 @@ Status QueryJob::look_at_topics(KafkaReader& reader) {
 
 Assignment QueryJob::assignment(std::int32_t number) const {
   Assignment task{environment_, query_, std::nullopt, inputs_, count_partitions(inputs_, query_.sources.front())};
+  task.keeps_to_sites = keeps_to_sites_;
   if (!query_.split) return task;
   task.partition = number;
   std::erase_if(task.inputs, [&](const Place& place) { return place.partition != number; });

@@ -41,6 +41,7 @@ class QueryJob {
   Totals totals_;
   std::vector<Place> inputs_;
   std::size_t table_partitions_ = 0;
+  bool keeps_to_sites_ = false;
   std::atomic<bool> confirmed_{false};
   Tasks tasks_;
   http::Shared<Tasks> shown_;

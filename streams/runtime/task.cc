@@ -3,6 +3,7 @@
 #include "common/base/log.h"
 #include "common/io/loop.h"
 #include "common/text/iso8601.h"
+#include "streams/kafka/kept_zones.h"
 #include "streams/kafka/resume.h"
 #include "streams/runtime/defaults.h"
 #include "streams/runtime/origins_text.h"
@@ -222,6 +223,7 @@ Status Task::step() {
   TRY(follow_changes());
   if (has_stale_rows_) return Ok{};
   TRY(follow_tables());
+  if (query_.sites && feed_->problem().empty()) query_.sites->follow_labels();
   // Reading on while windows are due would only pile up rows.
   if (!windows_due_)
     TRY(feed_->step(corrector_->active() || recomputer_->is_previewing() ? Duration{} : idle_wait,
@@ -307,7 +309,18 @@ Status Task::deliver() {
   return due || awaited || is_awaited_by_command(age) ? commit() : Ok{};
 }
 
+Status Task::save_zones() {
+  TRY(query_.sites->state());
+  const ZoneLabels unsaved = query_.sites->take_unsaved();
+  if (unsaved.empty()) return Ok{};
+  if (!may_keep_zones_.has_value()) may_keep_zones_ = TAKE(publisher_->open_tables_topic());
+  if (!*may_keep_zones_) return Ok{};
+  uncommitted_.notes += unsaved.size();
+  return send_kept_zones(unsaved, *publisher_);
+}
+
 Status Task::send() {
+  if (query_.sites) TRY(save_zones());
   TRY(evaluator_->run_batch());
   const Engine::Counts counts = engine_->take_counts();
   totals_.records += counts.records;
@@ -403,6 +416,7 @@ std::string Task::problem() {
         "its input in a lake, or raise retention.ms beyond the length of a window",
         query_.path, text::format_iso8601(WallMillis{engine_->partial()}));
   if (!corrector_->problem().empty()) return query_.path + ": " + corrector_->problem();
+  if (!may_keep_zones_.value_or(true)) return lacks_tables_topic(query_, "the time zones of its sites");
   if (std::string problem = versions_->problem(); !problem.empty()) return problem;
   if (!retention_problem_.empty()) return retention_problem_;
   if (std::string problem = upstream_->problem(); !problem.empty()) return problem;
@@ -414,6 +428,7 @@ std::string Task::problem() {
 
 std::string Task::warning() const {
   if (std::string doubt = select_->doubt(); !doubt.empty()) return doubt;
+  if (query_.sites && !query_.sites->warning().empty()) return query_.path + ": " + query_.sites->warning();
   return upstream_->warning();
 }
 

@@ -65,6 +65,7 @@ class Task {
   Status correct_from_log();
   bool is_awaited_by_command(Duration age) const;
   Status deliver();
+  Status save_zones();
   Status send();
   Status commit();
   Delivered delivered() const;
@@ -106,6 +107,7 @@ class Task {
   Uncommitted uncommitted_;
   bool windows_due_ = false, saw_late_ = false, has_worked_ = false;
   bool has_stale_rows_ = false;
+  std::optional<bool> may_keep_zones_;  // whether the login may use the topic of table versions; unknown until needed
 };
 
 }  // namespace edgelog::streams

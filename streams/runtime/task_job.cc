@@ -33,7 +33,8 @@ Status TaskJob::run(const std::atomic<bool>& stop) {
     bool worked = false;
     Status status = stop ? Ok{} : run_once(stop, worked);
     if (stop) return Ok{};
-    if (status) continue;  // with the next pass over a backlog, or without rows that were taken back
+    if (status)
+      continue;  // with the next pass over a backlog, without rows that were taken back, or with a further zone
     const Error& error = status.error();
     progress_.last_error = error.what;
     shown_.store(progress_);
@@ -71,6 +72,7 @@ Status TaskJob::run_once(const std::atomic<bool>& stop, bool& worked) {
       job_.set_state("running", "");
   });
   worked = task.has_worked();
+  if (settled.query.sites && settled.query.sites->has_new_zone()) return Ok{};
   return status;
 }
 

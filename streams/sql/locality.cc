@@ -8,8 +8,9 @@
 namespace edgelog::streams {
 namespace {
 
-// A value "names the site" if it is a record's key or site, or equals one. The proof follows such values from the
-// topics to the results, and fails wherever rows meet without being joined, grouped or partitioned by one.
+// A value "names the site" if it is a record's key or site, begins with one and a slash, or equals such a value. The
+// proof follows such values from the topics to the results, and fails wherever rows meet without being joined, grouped
+// or partitioned by one.
 class LocalityProof {
  public:
   explicit LocalityProof(const Draft& draft) : draft_(draft) {}
@@ -130,8 +131,16 @@ class LocalityProof {
     return false;
   }
 
+  // Whatever follows site || '/' stays below that site.
+  static bool ends_site(const Expression& written, const Named& columns) {
+    return is_operation(plain(written), {"||"}) && names_site(written, columns);
+  }
+
   static bool names_site(const Expression& written, const Named& columns) {
     const Expression& value = plain(written);
+    if (is_operation(value, {"||"}))
+      return ends_site(value.operands[0], columns) ||
+             (names_site(value.operands[0], columns) && literal_text(plain(value.operands[1])).starts_with('/'));
     if (!calls(value, {"split_part"})) return columns.contains(value.column);
     return literal_text(value.operands[1]) == "/" && value.operands[2].is(Expression::Form::number, "1") &&
            names_site(value.operands[0], columns);

@@ -81,7 +81,7 @@ Status Select::check_as_new() const {
 
 Millis Select::now() const {
   if (query_.is_question()) return query_.asked_at;
-  if (query_.windows) return query_.windows.end_of(sources_.front().window);
+  if (query_.windows) return query_.local_windows().end_of(sources_.front().window);
   if (compiled_.reads_clock) return io::wall_now().value();
   if (timed_by_ == nullptr) return 0;
   std::string_view cells = timed_by_->records[timed_by_->current].cells;
@@ -103,7 +103,7 @@ void Select::add_time_values() {
     sqlite3_result_int64(call, self(call)->sources_.front().window);
   };
   const SqlFunction end = [](sqlite3_context* call, int, sqlite3_value**) {
-    sqlite3_result_int64(call, self(call)->query_.windows.end_of(self(call)->sources_.front().window));
+    sqlite3_result_int64(call, self(call)->query_.local_windows().end_of(self(call)->sources_.front().window));
   };
   add_function(database_, "window_start_ms", 0, start, this);
   add_function(database_, "window_end_ms", 0, end, this);

@@ -9,8 +9,10 @@
 #include <list>
 
 #include "common/config/settings.h"
+#include "common/json/object.h"
 #include "common/json/writer.h"
 #include "streams/runtime/catalog.h"
+#include "streams/runtime/defaults.h"
 #include "streams/trial/expectation.h"
 #include "streams/trial/trial.h"
 
@@ -19,6 +21,8 @@ namespace {
 
 const std::atomic<bool> chain_stop{false};
 constexpr std::size_t chain_records_max = 1'000'000;  // They are all in memory.
+
+constexpr const char* zones_topic = "edgelog.sites";
 
 using Topics = std::map<std::string, std::vector<LineRecord>>;
 
@@ -36,7 +40,7 @@ Status add_query_files_below(const std::string& directory, std::vector<std::stri
   return Ok{};
 }
 
-Result<std::list<Query>> checked_queries(const std::string& directory, const std::string& zone) {
+Result<std::list<Query>> checked_queries(const std::string& directory) {
   std::vector<std::string> files;
   if (std::error_code ignored; std::filesystem::exists(directory, ignored))
     TRY(add_query_files_below(directory, files));
@@ -46,13 +50,30 @@ Result<std::list<Query>> checked_queries(const std::string& directory, const std
   for (Result<Query>& query : read_queries(files, {}, links)) {
     if (!query)
       errors.push_back(query.error().what);
-    else if (!zone.empty() && query->lacks_zone() && !query->set_zone(zone))
-      errors.push_back(fmt::format("{}: the sites have the time zone {}, which is unknown", query->path, zone));
     else if (const auto select = open_select(queries.emplace_back(std::move(*query)), "", chain_stop); !select)
       errors.push_back(select.error().what);
   }
   if (errors.empty()) return queries;
   return Error{Code::invalid, fmt::format("{}", fmt::join(errors, "\n"))};
+}
+
+// Takes the lines that name the sites' zones out of `topics`. Days follow a writer whose file names a zone.
+Status give_zones(std::list<Query>& queries, Topics& topics) {
+  const auto labels = std::make_shared<ZoneLabels>();
+  for (const LineRecord& line : topics[zones_topic])
+    (*labels)[line.key] = json::Object::parse(line.value.value_or("")).value_or(json::Object()).text("zone");
+  topics.erase(zones_topic);
+  for (Query& query : queries) {
+    if (!query.lacks_zone()) continue;
+    const auto writer = std::ranges::find_if(queries, [&](const Query& each) {
+      return query.has_days() && each.has_days() && each.zone && !each.sites &&
+             std::ranges::contains(query.topics(), each.to);
+    });
+    const auto select = TAKE(open_select(query, "", chain_stop));
+    TRY(writer == queries.end() ? give_new_zone(query, keeps_to_sites(query, *select), labels)
+                                : query.take_zone(writer->zone_name));
+  }
+  return Ok{};
 }
 
 // The tables come first, since a join uses their current rows.
@@ -135,16 +156,30 @@ Result<bool> meets_expectations(const std::string& directory, Topics& topics) {
   return meets;
 }
 
+// What only the SELECT tells, and a plan needs to judge the query.
+Result<bool> describe_queries(const std::list<Query>& queries) {
+  for (const Query& query : queries) {
+    const auto select = TAKE(open_select(query, "", chain_stop));
+    const Status as_new = select->check_as_new();
+    fmt::print("{{\"query\":{},\"uses_previous\":{},\"keeps_to_sites\":{},\"refusal_if_new\":{}}}\n",
+               json::quoted(query.name), select->uses_previous(), keeps_to_sites(query, *select),
+               json::quoted(as_new ? "" : as_new.error().what));
+  }
+  return true;
+}
+
 Result<bool> chain(int argc, const char* const* argv) {
-  if (argc < 3 || argc > 4) return Error{Code::invalid, "expected: edgelog-streams chain QUERIES ZONE [EXPECTED]"};
-  auto queries = TAKE(checked_queries(argv[1], argv[2]));
+  if (argc < 2 || argc > 3) return Error{Code::invalid, "expected: edgelog-streams chain QUERIES [EXPECTED]"};
+  auto queries = TAKE(checked_queries(argv[1]));
+  if (argc == 2) return describe_queries(queries);
   auto topics = TAKE(read_topics());
+  TRY(give_zones(queries, topics));
   TRY(run_chain(std::move(queries), topics));
   for (const auto& [topic, records] : topics)
     for (const LineRecord& record : records)
       fmt::print("{{\"topic\":{},\"query\":{},\"row\":{}}}\n", json::quoted(topic), json::quoted(record.task),
                  flat_json(output_of(record)));
-  return argc == 4 ? meets_expectations(argv[3], topics) : true;
+  return *argv[2] == '\0' ? true : meets_expectations(argv[2], topics);
 }
 
 }  // namespace

@@ -1,9 +1,11 @@
 #pragma once
-// `edgelog-streams chain QUERIES ZONE [EXPECTED]`, which `edgelog test`, `plan` and `apply` run. It checks the
-// queries below a directory, and runs them over the records of standard input, each after those whose results it reads.
+// `edgelog-streams chain QUERIES [EXPECTED]`, which `edgelog test`, `plan` and `apply` run. It checks the queries below
+// a directory, and runs them over the records of standard input, each after those whose results it reads. A line
+// {"topic":"edgelog.sites","key":SITE,"zone":...} gives a site its time zone.
 // It prints every record and result as {"topic":...,"query":...,"row":...}, and compares those of each TOPIC.jsonl in
-// the directory EXPECTED.
-// ZONE, which may be empty, is that of the sites, for days in a query that names none.
+// the directory EXPECTED, unless that argument is empty.
+// Without it, it only prints {"query":...,"uses_previous":...,"keeps_to_sites":...,"refusal_if_new":...} for each
+// query.
 
 namespace edgelog::streams {
 

@@ -7,6 +7,7 @@
 #include "common/csv/lines.h"
 #include "common/csv/time_reader.h"
 #include "common/text/history.h"
+#include "common/text/printable.h"
 #include "common/text/uncertain_time.h"
 #include "common/text/utf8.h"
 
@@ -33,12 +34,15 @@ Status JsonLines::read(const std::string& path, const std::function<Status(const
     if (!more) return more.error();
     if (text::trim(line.text).empty()) continue;
     const auto record = parse(line.text, static_cast<std::int64_t>(line.number));
-    if (!record.fence) TRY(take(record));
+    if (!record)
+      return Error{Code::invalid,
+                   fmt::format("{}line {}: {}", path == "-" ? "" : path + ", ", line.number, record.error().what)};
+    if (!record->fence) TRY(take(*record));
   }
   return Ok{};
 }
 
-LineRecord JsonLines::parse(std::string_view line, std::int64_t number) {
+Result<LineRecord> JsonLines::parse(std::string_view line, std::int64_t number) {
   std::map<std::string, std::optional<std::string>, std::less<>> members;
   members_.bind(1, line);
   for (auto more = members_.step(); more && *more; more = members_.step())
@@ -57,7 +61,12 @@ LineRecord JsonLines::parse(std::string_view line, std::int64_t number) {
       from_kcat || (members.contains("offset") && members.contains("bytes") && members.contains("headers"));
   record.topic = members["topic"].value_or("");
   record.key = members["key"].value_or("");
-  record.timestamp = integer("time_ms", csv::instant_in(members["time_ms"].value_or("")).value_or(integer("ts", -1)));
+  const std::optional<std::string>& time = members["time_ms"];
+  record.timestamp = time ? integer("time_ms", csv::instant_in(*time).value_or(no_time)) : integer("ts", -1);
+  if (record.timestamp == no_time)
+    return Error{Code::invalid, fmt::format("time_ms: expected milliseconds since 1970, or a time with its UTC offset "
+                                            "such as 2026-01-01T00:00Z, got {}",
+                                            text::printable(time.value_or("").substr(0, 40)))};
   // In a topic, the timestamp of a window's result is the window's start.
   if (!record.wrapped) record.timestamp = integer("window_start_ms", record.timestamp);
   record.offset = number;

@@ -29,13 +29,14 @@ struct LineRecord {
 class JsonLines {
  public:
   Status open();
-  // Skips blank lines and agents' fence records. A line that is no JSON is a record with that value.
+  // Skips blank lines and agents' fence records. A line that is no JSON is a record with that value. A
+  // `time_ms` that tells no instant is an error.
   Status read(const std::string& path, const std::function<Status(const LineRecord&)>& take);
   // Equal for JSON texts that differ only in spaces, in the order of members, or as 3 and 3.0 do.
   Result<std::string> canonical(std::string_view text);
 
  private:
-  LineRecord parse(std::string_view line, std::int64_t number);
+  Result<LineRecord> parse(std::string_view line, std::int64_t number);
   void read_headers(std::string_view headers, LineRecord& record);
 
   sqlite::Database database_;

@@ -44,8 +44,7 @@ Status Trial::take(const LineRecord& record) {
     event.use_time_headers(record.imported ? TimeSource::event : query_.time_source,
                            {record.clock, record.device_time, record.taken}, record.uncertain);
     if (record.imported) return take(event);
-    event.use_result_headers(record.task, record.row);
-    if (!event.revision) event.use_source_header(query_, record.source);
+    event.use_result_headers(query_, {.task = record.task, .row = record.row, .source = record.source});
     event.use_time_field(query_);
     return take(event);
   }

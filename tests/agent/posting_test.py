@@ -248,6 +248,7 @@ class Posting(unittest.TestCase):
         self.assertEqual(stored((0, 1), (1, 1), (2, 1)), 1)
         self.assertEqual(stored((3, 1), (3, 0), (3, 1)), 3)  # A switch may return within a second.
         self.assertEqual(stored((4, 1), (4, 1)), 2)  # A button may be pressed twice.
+        self.assertEqual(stored((4, 2)), 1)
 
     def test_a_refusal_says_why(self) -> None:
         self.start()

@@ -255,8 +255,8 @@ class Secrets(Trying):
 
     def test_pin_and_token_go_only_as_whole_names_and_the_site_says_what_went(self):
         harmless = {'DoorToken': 'd1', 'code': 4711, 'key': 'K4711', 'spin': 1200, 'gpio': {'pin': 'GPIO17'}}
-        secrets = dict.fromkeys(('PIN', 'token', 'Door Code', 'access_code', 'private_key'), 7744)
-        for sent, said in (harmless, []), (harmless | secrets, ['Door Code, PIN, access_code, private_key, token']):
+        secrets = dict.fromkeys(('PIN', 'token', 'Door Code', 'access_code', 'private_key', 'psk', 'pswd'), 7744)
+        for sent, said in (harmless, []), (harmless | secrets, ['Door Code, PIN, access_code, private_key, psk, pswd, token']):
             [event] = self.events('json', [('events/doors/a', json.dumps(sent))])
             self.assertEqual(event['value'], harmless)
             self.assertEqual(re.findall('left out as secrets: (.*);', self.told), said)

@@ -14,11 +14,13 @@
   ./run bench build                the demo's compile time beside that of release 096dc84
   ./run bench connect              edgelog-connect beside Kafka Connect: tests/connect/bench.py --help
   ./run bench streams              edgelog-streams beside Kafka Streams
+  ./run bench recompute            `edgelog recompute` of a year of 100 sites, and the versions of a large table
   ./run bench tiered               cold reads, latency and start time of a topic whose history is in a bucket
   ./run bench followers            100 applications that each follow one building through the console
   ./run bench console              the console with 10,000 agents and 1,000 topics
   ./run bench idle                 processor time of an idle server with 2,500 topics
   ./run bench import               speed and memory of `edgelog import` with 10 million rows
+  ./run bench erase                one erasure with 10,000 requests on record, and among ten times the events
   ./run bench reads                one building among 1,000, and a question over all of them, beside PostgreSQL
   ./run bench use                  the pages of energy and rooms among 100 buildings
   ./run bench logbook              a week's logbook of a building with 50,000 door events
@@ -315,7 +317,8 @@ SCRIPTS = {'path': 'bench.path', 'day': 'bench.day', 'peers': 'bench.peers', 'bu
            'orders': 'bench.orders', 'commands': 'bench.commands',
            'console': 'bench.console_load', 'viewer': 'bench.viewer_load', 'logbook': 'bench.logbook_load',
            'stalls': 'bench.stalls', 'against': 'bench.against', 'import': 'bench.importing', 'use': 'bench.use_load',
-           'reads': 'bench.reads', 'followers': 'bench.followers',
+           'recompute': 'bench.recompute',
+           'reads': 'bench.reads', 'followers': 'bench.followers', 'erase': 'bench.erasures',
            'tiered': 'bench.tiered', 'link': 'bench.link', 'lake': 'bench.lake', 'idle': 'bench.idle_server'}
 
 

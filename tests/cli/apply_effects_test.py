@@ -19,6 +19,9 @@ QUERY = 'sql = "SELECT key, n FROM climate"\nfrom.climate = { n = "number" }\nto
 SINK = '[sink.report]\nconnection = "building"\ntopics = ["plain"]\n'
 SOURCE = '[source.rooms]\nconnection = "building"\ntable = "rooms"\n'
 HOURLY = 'sql = "SELECT key, count(*) AS n FROM climate GROUP BY key"\nfrom.climate = {}\nto = "hourly"\nwindow = "1h"\n'
+TOTAL = HOURLY.replace('count(*)', "count(*) + coalesce(previous(key, 'n'), 0)")
+SPLIT = 'sql = "SELECT key FROM climate UNION ALL SELECT key FROM weather"\nfrom = { climate = {}, weather = {} }\n'
+SPLIT += 'to = "both"\nwindow = "1h"\nsplit = true\n'
 TOPICS = '[climate]\npartitions = 1\n'
 
 
@@ -59,6 +62,11 @@ class Effects(PipelineServer):
             ({'queries/a/copy.toml': QUERY.replace('climate', 'weather')}, 'from other input topics'),
             ({'queries/a/copy.toml': QUERY + 'split = true\n'}, 'has run with split = false'),
             ({'queries/hourly.toml': HOURLY + 'time = "arrival"\n'}, 'another `time`'),
+            ({'queries/half.toml': HOURLY.replace('count(*)', 'count(*) / 2').replace('"hourly"', '"half"')}, 'whole numbers'),
+            ({'topics.toml': TOPICS + 'retention = "90m"\n'}, 'topic climate keeps its records for only 90m'),
+            ({'queries/long.toml': HOURLY.replace('1h', '1mo').replace('"hourly"', '"long"')}, 'for only 7d'),
+            ({'queries/total.toml': TOTAL}, 'previous() needs a topic of its own'),
+            ({'topics.toml': TOPICS + '[weather]\n', 'queries/both.toml': SPLIT}, 'equal numbers of partitions'),
             ({'queries/a/copy.toml': QUERY.replace('plain', 'b'), 'queries/twin.toml': QUERY}, 'the query copy has written'),
             (renamed_sink, 'plain twice, since the sink report has written'),
             ({'connect/more.toml': SINK.replace('report', 'more')}, 'plain twice, since the sink report writes'),
@@ -69,6 +77,10 @@ class Effects(PipelineServer):
         self.assertEqual(self.running(), ['copy', 'hourly', 'report', 'rooms'])
         self.plan(first | renamed_query | {'queries/twin.toml': QUERY + 'start = "latest"\n'})
         self.plan(first | {'queries/a/copy.toml': None, 'queries/b/copy.toml': QUERY}, code=0)
+        halved = self.plan(first | {'queries/hourly.toml': HOURLY.replace('count(*)', 'count(*) / 2')})
+        self.assertRegex(halved, 'past results keep the earlier SELECT.*edgelog recompute hourly --from')
+        self.assertIn('past results stay', self.plan(first | {'queries/a/copy.toml': QUERY.replace('key, n', 'key, -n AS n')}))
+        self.assertNotIn('past', self.plan(first | {'queries/hourly.toml': HOURLY + 'early = "10s"\n'}))
         moved = first | {'queries/a/copy.toml': QUERY.replace('"plain"', '"numbers"')}
         self.assertRegex(self.apply(moved, code=2), 'leaves the sink report without new records(?s:.*)--yes')
 
@@ -132,7 +144,7 @@ class Effects(PipelineServer):
     def test_a_folder_as_other_systems_save_it_is_no_difference(self):
         self.workers.start()
         lookup = 'sql = "SELECT key, room FROM climate JOIN rooms USING (key)"\n'
-        lookup += 'from.climate = {}\ntables.rooms = "rooms.csv"\nto = "r"\n'
+        lookup += 'from.climate = {}\ntables.rooms = "rooms.csv"\nto = "r"\nwindow = "1h"\n'
         files = {
             name: (self.pipeline / name).read_text() for name in ('connect.toml', 'rules.toml', 'logins.toml', 'topics.toml')
         }
@@ -145,6 +157,25 @@ class Effects(PipelineServer):
                 for name, text in files.items():
                     (folder / name).write_bytes(text.rstrip().replace('\n', line_end).encode(encoding))
                 self.on_server('plan', folder=folder)
+        self.plan(files | {'queries/a/rooms.csv': '"key";"room";\n"home/hall";"Café";\n;;\n'}, code=0)
+        edited = self.plan(files | {'queries/a/rooms.csv': 'key,room\nhome/hall,Bar\n'})
+        self.assertRegex(edited, 'past windows keep the rows.*edgelog recompute lookup --from DATE --table rooms')
+
+    @pytest.mark.full
+    def test_the_plan_has_all_that_a_login_brings_with_it(self):
+        self.workers.start()
+        self.edgelog('topic', 'create', 'plain', '--commands', '1h')
+        self.edgelog('user', 'add', 'etl', '--role', 'writer', '--topics', 'plain')
+        logins = '[etl]\nrole = "writer"\ntopics = ["*"]\n[spare]\nrole = "streams"\ntopics = ["*"]\noutputs = ["*"]\n'
+        files = {'topics.toml': TOPICS, 'logins.toml': logins + '[inspector]\nrole = "auditor"\n', 'queries/copy.toml': QUERY}
+        asked = self.apply(files, code=2)
+        self.assertRegex(asked, r'(?s)~ login streams: may send commands to plain.*~ login etl\. This takes rights away')
+        self.assertIn('+ login inspector\n    it enables the audit trail', asked)
+        self.assertNotIn('edgelog.audit', self.edgelog('topic', 'list', '--names', '--show', 'all'))
+        for folder, permission in ((files, 'allow'), (files | {'queries/copy.toml': None}, 'deny')):
+            self.apply(folder, '--yes')
+            self.plan(folder, code=0)
+            self.assertRegex(self.edgelog('user', 'describe', 'spare'), rf'topic\s+plain\s+\*\s+{permission}\s+Write')
 
     @pytest.mark.full
     def test_a_lake_that_returns_with_a_shorter_retention_asks(self):
@@ -155,6 +186,10 @@ class Effects(PipelineServer):
         self.addCleanup(self.workers.stop)
         self.workers.start()
         self.apply({'topics.toml': '[doors]\nlake = "3650d"\n[energy]\nlake = "9999d"\n'}, '--timeout', '60s')
+        self.edgelog('topic', 'create', 'energy', '--if-absent')
+        self.edgelog('produce', 'energy', '--key', 'home/meter', stdin='{"n":1}\n{"n":2}\n')
+        shorter = {'topics.toml': '[doors]\nlake = "3650d"\n[energy]\nlake = "1s"\n'}
+        harness.until(lambda: 'more than 1s, about 2 rows at once' in self.plan(shorter), 'the rows are counted', 240, pause=2)
         without = {'topics.toml': '[doors]\n[energy]\n'}
         self.apply(without, '--yes')
         harness.until(lambda: 'no longer copies doors' in self.plan(without), 'the lake has ended its offer')

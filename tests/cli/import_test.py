@@ -43,7 +43,7 @@ def alarms():
 class Repeating(harness.TestCase):
     def test_kills_and_parallel_runs_leave_each_row_once(self):
         chance, rows = random.Random(self.args.seed), [n // 2 for n in range(6_000)]
-        world.run('topic', 'create', 'killed', '--partitions', 1, 'max.message.bytes=2000')
+        world.run('topic', 'create', 'killed', '--partitions', 1, 'max.message.bytes=2000', '--retention', 'unlimited')
         command = export('killed', rows)
         with world.consumer('observer') as observer:
             for goal in sorted(chance.sample(range(len(rows) // 2), self.args.kills)):
@@ -82,11 +82,17 @@ class Repeating(harness.TestCase):
         world.run(*export('outage', range(7)), '--from', '2005-07-24T00:01Z', '--to', '2005-07-24T00:05Z')
         self.assertEqual(sorted(numbers('outage')), list(range(6)))
 
+    def test_a_topic_that_an_import_creates_keeps_it(self):
+        self.assertIn('without a limit in time', world.run(*export('created', range(2))).stderr)
+        self.assertIn('unlimited', world.run('topic', 'describe', 'created').stdout)
+
     def test_an_import_is_remembered_after_retention(self):
         world.run('topic', 'create', 'brief', '--partitions', 1, '--retention', '9d')
-        self.assertRegex(
-            world.run(*export('brief', range(5))).stderr, 'Retention deletes these events 9 d.*\n.*--retention unlimited'
-        )
+        refusal = world.run(*export('brief', range(5)), code=1).stderr
+        self.assertRegex(refusal, 'nothing would keep these events.* 9 d.*--retention unlimited.*--anyway')
+        self.assertEqual(numbers('brief'), [])
+        self.assertIn('Retention deletes these events 9 d', world.run(*export('brief', range(5)), '--anyway').stderr)
+        world.run('topic', 'set', 'brief', '--retention', '365d', '--yes')
         with Connection(world.port) as client:
             client.call(
                 'DeleteRecords', 1, topics=[{'name': 'brief', 'partitions': [{'index': 0, 'offset': 5}]}], timeout_ms=50_000

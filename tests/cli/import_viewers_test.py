@@ -13,7 +13,7 @@ def test_only_the_viewers_of_its_site_see_an_import():
         estate.add_user('keeper', 'viewer', '--sites', 'ams', '--topics', 'climate')
         file = write_text(estate.folder / 'old.csv', 'time,room,temperature_c\n2005-07-24T00:00Z,hall,21.5\n')
         for site, topic in (('rtm', 'climate'), ('ams/annex', 'climate'), ('ams', 'doors'), ('ams', 'climate')):
-            estate.edgelog('import', file, '--site', site, '--topic', topic, '--yes')
+            estate.edgelog('import', file, '--site', site, '--topic', topic, '--yes', '--anyway')
         estate.edgelog('produce', 'climate', '--key', 'ams/other', '--header', 'edgelog.import=1', lines='{}\n')
 
         def keys(user):
@@ -32,7 +32,7 @@ def test_a_search_for_a_neighbour_with_a_similar_name_reads_nothing():
         estate.add_user('keeper', 'viewer', '--sites', 'nl/ams', '--topics', 'climate')
         file = write_text(estate.folder / 'old.csv', 'time,room,temperature_c\n2005-07-24T00:00Z,hall,21.5\n')
         for site in ('nl/rot', 'nl/AMS', 'nl/ams'):
-            estate.edgelog('import', file, '--site', site, '--topic', 'climate', '--yes')
+            estate.edgelog('import', file, '--site', site, '--topic', 'climate', '--yes', '--anyway')
 
         def search(key, **query):
             return estate.api('topics/climate/messages', 'keeper', key=key, **query)

@@ -1,6 +1,9 @@
 """`edgelog test`, and what it, `plan` and `apply` refuse in a folder. No server runs."""
 
+import json
 import shutil
+from datetime import datetime
+from zoneinfo import ZoneInfo
 
 from procs import write_text
 
@@ -64,6 +67,7 @@ class Folder(harness.TestCase):
             ('connect.toml', 'every', 'evry', 'evry'),
             ('queries/room-climate.toml', 'r.tenant', 'r.nonsense', 'nonsense'),
             ('queries/room-climate.toml', 'topic = "rooms"', 'file = "../building.sql"', 'a file beside the query'),
+            ('queries/room-climate.toml', 'count(*)', 'count(*) / 2', 'divides whole numbers'),
             ('topics.toml', '"30d"', '"30"', 'topics.toml:2'),
             ('rules.toml', 'above = 30', 'above = "hot"', 'rules.toml:2: above'),
             ('logins.toml', '[ci]', '[gateway-1]', "setup's logins"),
@@ -140,6 +144,17 @@ class Folder(harness.TestCase):
         self.assertIn('need a time zone, and the sites have several', self.outcome(2, '--update'))
         write_text(self.pipeline / 'queries/daily.toml', query + 'zone = "UTC"\n')
         self.outcome(0, '--update')
-        dated = 'sql = "SELECT date(event_time) AS day FROM daily"\nfrom.daily = {}\nto = "dated"\n'
+        write_text(
+            self.pipeline / 'queries/own.toml',
+            query.replace('count', 'key, count').replace('climate"', 'climate GROUP BY key"').replace('daily', 'own'),
+        )
+        self.outcome(0, '--update')
+        starts = {
+            json.loads(line)['window_start_ms']
+            for path in self.pipeline.glob('tests/*/expected/own.jsonl')
+            for line in path.read_text().splitlines()
+        }
+        self.assertEqual({datetime.fromtimestamp(at / 1000, ZoneInfo('Europe/Amsterdam')).hour for at in starts}, {0})
+        dated = 'sql = "SELECT date(event_time) AS day FROM daily"\nfrom.daily = {}\nto = "dated"\nwindow = "1h"\n'
         write_text(self.pipeline / 'queries/dated.toml', dated)
         self.assertIn('dates and times of day need a time zone', self.outcome(2, '--update'))

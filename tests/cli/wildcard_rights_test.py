@@ -2,6 +2,17 @@
 
 import json
 
+import pytest
+from confluent_kafka.admin import (
+    AclBindingFilter,
+    AclOperation,
+    AclPermissionType,
+    AdminClient,
+    ResourcePatternType,
+    ResourceType,
+)
+from procs import get, write_text
+
 from tests.support import harness
 from tests.support.estate import BASE, LOGS
 
@@ -85,16 +96,20 @@ class WildcardRights(harness.TestCase):
         self.log.edgelog('topic', 'delete', 'setpoints', '--yes')
         self.assertNotIn('setpoints', self.log.edgelog('user', 'describe', 'before'))
 
-    def test_a_running_query_keeps_its_topic_by_name(self) -> None:
+    def test_a_running_query_or_source_keeps_its_topic_by_name(self) -> None:
         role = 'streams', '--topics', '*', '--outputs', '*'
         self.log.add_user('queries', *role)
         self.log.edgelog('topic', 'create', 'edgelog.workers', '--compact', '--if-absent')
         announcement = {'v': 1, 'watched': True, 'queries': [{'name': 'setback', 'state': 'running', 'output': 'setpoints'}]}
         self.log.edgelog('produce', 'edgelog.workers', '--key', 'streams/log1', lines=f'{json.dumps(announcement)}\n')
+        self.log.add_user('sources', 'source', '--topics', '*')
+        announcement = {'v': 1, 'connectors': [{'name': 'plan', 'kind': 'source', 'state': 'running', 'to': 'lights'}]}
+        self.log.edgelog('produce', 'edgelog.workers', '--key', 'connect/log1', lines=f'{json.dumps(announcement)}\n')
         for topic in ('setpoints', 'lights'):
             self.log.edgelog('topic', 'create', topic, '--commands', '1h')
         self.log.add_user('joined', *role)
-        self.assertEqual(self.sends('queries', 'joined'), ['queries', 'joined'])
+        self.assertEqual(self.sends('queries', 'joined', 'sources'), ['queries', 'joined'])
+        self.log.edgelog('produce', 'lights', '--key', 'a/b', user='sources', lines='{}\n')
         self.log.edgelog('produce', 'lights', '--key', 'a/b', user='queries', lines='{}\n', code=1)
 
     def test_a_subscription_by_pattern_does_not_find_the_requests_to_erase(self) -> None:
@@ -103,3 +118,46 @@ class WildcardRights(harness.TestCase):
             self.log.add_user(user, role, '--topics', '*')
             topics = self.log.edgelog('topic', 'list', '--show', 'all', '--names', user=user).split()
             self.assertEqual(('events' in topics, 'edgelog.connect.erasures' in topics), (True, sees_them))
+
+    @pytest.mark.again('apache_kafka', '--log', 'apache-kafka')
+    def test_no_wildcard_reads_the_past_of_a_lookup_table(self) -> None:
+        past = 'edgelog.tables.bills'
+        self.log.edgelog('topic', 'create', past, '--compact')
+        self.log.edgelog('produce', past, '--key', 'k', lines='Alder\n')
+        for user, grant, may_read in (
+            ('archiver', ('reader', '--topics', '*'), False),
+            ('console', ('console',), False),
+            ('queries', ('streams', '--topics', '*', '--outputs', '*'), True),
+            ('archiver', ('reader', '--topics', past), True),
+        ):
+            self.log.add_user(user, *grant)
+            login = '--brokers', self.log.brokers, '--kafka-config', self.log.config(user, {'sasl.mechanism': 'SCRAM-SHA-512'})
+            done = self.call('edgelog', 'consume', past, *login)
+            self.assertEqual('Alder' in done.stdout, may_read, done.stderr)
+            self.assertNotIn('login of', done.stderr)
+
+    def test_a_query_runs_with_a_login_from_before_the_versions_of_tables(self) -> None:
+        self.log.edgelog('topic', 'create', 'edgelog.tables.bills')
+        role = 'streams', '--topics', '*', '--outputs', 'bills'
+        self.log.add_user('queries', *role)
+        anything = AclOperation.ANY, AclPermissionType.ANY
+        later = AclBindingFilter(ResourceType.TOPIC, 'edgelog.tables.', ResourcePatternType.PREFIXED, None, None, *anything)
+        admin = AdminClient({'bootstrap.servers': self.log.brokers, **self.log.login('admin')})
+        admin.delete_acls([later])[later].result(60)
+        write_text(self.folder / 'q/rooms.csv', 'key,tenant\na/b,Alder\n')
+        lines = 'sql = "SELECT tenant, count(*) AS n FROM events JOIN rooms USING (key) GROUP BY tenant"', 'to = "bills"'
+        more = 'from.events = {}', 'window = "1d"', 'tables.rooms = "rooms.csv"'
+        write_text(self.folder / 'q/bills.toml', '\n'.join([*lines, *more]))
+        address = f'127.0.0.1:{harness.free_port()}'
+        flags = '--queries', self.folder / 'q', '--data', self.folder / 'data', '--admin', address
+        login = '--brokers', self.log.brokers, '--kafka-config', self.log.config('queries')
+        worker = self.start('streams', self.bin / 'edgelog-streams', *flags, *login)
+
+        def await_problem(words: str) -> None:
+            harness.until(lambda: words in get(f'http://{address}/readyz', 10)[1], worker.tail)
+
+        await_problem('repeat `edgelog user add`')
+        self.log.add_user('queries', *role)
+        worker.stop()
+        worker.start()
+        await_problem('edgelog.tables.bills cleanup.policy=compact')

@@ -1,6 +1,7 @@
 """Sinks obey `edgelog erase` and `edgelog import --undo`, and lose nobody else's row."""
 
 import json
+import re
 import sqlite3
 import time
 from contextlib import closing
@@ -14,6 +15,7 @@ from tests.connect.mysql_servers import MySql
 from tests.connect.sinks import sink
 from tests.connect.webhooks import hook
 from tests.connect.world import Connectors
+from tests.support.harness import until
 
 CARD = 'Zq-4711'
 EARLIER_MS = int(time.time() * 1000) - 3_600_000
@@ -83,8 +85,8 @@ def an_erasure_takes_only_the_named_rows(world: Connectors, database: Database) 
     assert 'Erased 1 row from table doors of the sink doors.' in said and 'from table lasts of the sink last.' in said, said
     assert 'delete the rows in table owned, which the sink has not created' in said and "database's files" in said, said
     assert 10 not in numbers(database, 'doors') + numbers(database, 'lasts')
-    until = time.strftime('%Y-%m-%dT%H:%M:%SZ', time.gmtime(EARLIER_MS // 1000 + 60))
-    for where in (['pin=1234567890123.5'], ['pin=none'], ['guest.mail=ada@example.org'], ['key=ams/flat-2', '--to', until]):
+    moved = time.strftime('%Y-%m-%dT%H:%M:%SZ', time.gmtime(EARLIER_MS // 1000 + 60))
+    for where in (['pin=1234567890123.5'], ['pin=none'], ['guest.mail=ada@example.org'], ['key=ams/flat-2', '--to', moved]):
         erase(world, 'doors', '--where', *where)
     kept = [0, 1, 2, 3, 4, 11, 16, 17]
     assert 'from table' not in erase(world, 'doors', '--where', f'card={CARD}')
@@ -234,7 +236,7 @@ def a_sink_that_is_killed_while_it_erases_finishes_later(world: Connectors, data
 
 
 def an_undone_import_leaves_the_table(world: Connectors, database: Database) -> None:
-    world.create('energy')
+    world.create('energy', **{'retention.ms': '-1'})
     world.produce('energy', [('ams/meter', {'n': 0})])
     world.worker(sink(database, 'energy', 'energy')).start()
     imports = []
@@ -249,6 +251,50 @@ def an_undone_import_leaves_the_table(world: Connectors, database: Database) -> 
         assert numbers(database, 'energy') == [0, 3, 4]
     world.worker(sink(database, 'energy', 'anew', table='anew')).start()
     world.expect(lambda: numbers(database, 'anew'), [0, 3, 4])
+
+
+def a_killed_replacement_loses_no_reading_and_is_finished_by_the_next(world: Connectors, database: Database) -> None:
+    """The command is killed once it has begun to import, and again once it has stored its request."""
+    old, new = range(600), range(1000, 1600)
+    world.create('doors')
+    world.create('edgelog.connect.erasures', **{'cleanup.policy': 'compact'})
+    world.produce('doors', [entry(n, 'x', at=EARLIER_MS + 1000 * n) for n in old])
+    worker = world.worker(sink(database, 'doors', 'doors')).start()
+    world.expect(lambda: numbers(database, 'doors'), list(old))
+    rows = (json.dumps({'time': EARLIER_MS + 1000 * n, 'device': 'hall', 'n': new[n], 'card': 'x'}) + '\n' for n in old)
+    file = write_text(world.folder / 'right.json', ''.join(rows))
+    words = 'import', file, '--site', 'ams', '--topic', 'doors', '--replace', '--yes'
+
+    def shown() -> list[int]:
+        return sorted(one['value']['n'] for one in world.rows('consume', 'doors'))
+
+    for topic, records in (('doors', len(old)), ('edgelog.connect.erasures', 0)):
+        command = world.start('replace', world.bin / 'edgelog', *words)
+        until(lambda topic=topic, records=records: len(world.read(topic)) > records, f'{topic} has grown')
+        command.kill()
+        worker.process.kill()
+        assert {n % 1000 for n in shown()} == set(old)
+        worker.start()
+    world.run(*words)
+    assert shown() == list(new)
+    world.expect(lambda: numbers(database, 'doors'), list(new))
+
+
+def a_replacement_fails_where_a_table_keeps_both_versions(world: Connectors, database: Database) -> None:
+    for topic in ('doors', 'gates'):
+        world.create(topic)
+    world.produce('doors', [entry(1, 'x')])
+    world.produce('gates', [entry(2, 'x', 'ams/gate')])
+    database.sql('CREATE TABLE owned (key text, n int, misfits text)')
+    sinks = sink(database, 'doors', 'own', table='own') + sink(database, 'doors', 'last', table='lasts', rows='latest')
+    sinks += sink(database, 'doors', 'owned', table='owned', add_columns=False)
+    world.worker(sinks + ''.join(sink(database, topic, topic, table='entries') for topic in ('doors', 'gates'))).start()
+    tables = 'own', 'owned', 'entries'
+    world.expect(lambda: [numbers(database, table) for table in (*tables, 'lasts')], [[1], [1], [1, 2], [1]])
+    file = write_text(world.folder / 'right.json', json.dumps({'time': EARLIER_MS, 'device': 'hall', 'n': 5, 'card': 'x'}) + '\n')
+    said = world.run('import', file, '--site', 'ams', '--topic', 'doors', '--replace', '--yes', code=1).stderr
+    assert re.findall(r'table (\w+) of the sink', said) in (['entries', 'owned'], ['owned', 'entries']), said
+    world.expect(lambda: [numbers(database, table) for table in tables], [[5], [1, 5], [1, 2, 5]])
 
 
 def a_shared_table_loses_a_row_only_once_each_topic_names_it(world: Connectors, database: Database) -> None:
@@ -293,6 +339,8 @@ ALL = [
     a_wide_table_loses_its_row,
     a_sink_that_is_killed_while_it_erases_finishes_later,
     an_undone_import_leaves_the_table,
+    a_killed_replacement_loses_no_reading_and_is_finished_by_the_next,
+    a_replacement_fails_where_a_table_keeps_both_versions,
     a_shared_table_loses_a_row_only_once_each_topic_names_it,
     a_result_leaves_its_table_and_its_window_stays,
 ]

@@ -88,6 +88,21 @@ http = {{bind-address = "{self.url.removeprefix('http://')}"}}
         results.corrections(self.world)
         self.world.expect(lambda: [point['sum'] for point in self.query(query)], [141])
 
+    def test_a_field_that_is_corrected_to_null_loses_its_value(self):
+        self.query('CREATE DATABASE building')
+        self.world.create('means')
+
+        def write(keys, c, *headers):
+            rows = [(key, f'{{"window_start_ms":{NOON},"n":1,"c":{c}}}') for key in keys]
+            self.world.produce('means', rows, headers=[('edgelog.query', 'means'), *headers])
+
+        write(["ams/o'hall", 'ams/attic', 'lone'], 21)
+        write(["ams/o'hall", 'lone'], 'null', ('edgelog.replaces', '1'))
+        worker = self.sink('means').start()
+        self.world.wait(lambda: worker.metric('records_total', 'charts') == 5, 'the points')
+        found = {point['device']: point.get('c') for point in self.query('SELECT * FROM means')}
+        self.assertEqual(found, {"o'hall": None, 'attic': 21, 'lone': None})
+
     def test_awkward_names_and_changing_types_read_back(self):
         self.query('CREATE DATABASE building')
         urllib.request.urlopen(self.url + '/write?db=building', f'rooms known=true {NOON - 1}000000'.encode(), 60).close()

@@ -184,7 +184,9 @@ def an_undone_replay_gives_the_latest_rows_back(world: Connectors, database: Dat
 
     # An import leaves the rows alone, and so does its undo. Its record then stands in for that of the replay.
     file = write_text(world.folder / 'past.json', json.dumps({'time': 1_122_163_200, 'device': 'newer', 'n': 7}))
-    world.run('import', file, '--site', 'ams', '--topic', 'doors', '--yes')
+    words = 'import', file, '--site', 'ams', '--topic', 'doors', '--yes'
+    assert 'nothing would keep' in world.run(*words, code=1).stderr
+    world.run(*words, '--anyway')
     [(name, value)] = {key: value for key, value, _ in world.read('edgelog.watch') if key.startswith('import/')}.items()
     world.produce('edgelog.watch', [(f'import/{undone}', json.loads(value))])
     world.run('import', '--undo', name.removeprefix('import/'), '--yes')

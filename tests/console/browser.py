@@ -42,7 +42,9 @@ class Browser:
         options.binary_location = shutil.which('chromium')
         for flag in (*FLAGS, f'--user-data-dir={profile}', *(['--no-sandbox'] if os.geteuid() == 0 else [])):
             options.add_argument(flag)
-        options.add_experimental_option('prefs', {'download.default_directory': str(downloads or profile)})
+        # A script's click is no gesture, so Chromium would ask before the second file of a page.
+        several = {'profile.default_content_setting_values.automatic_downloads': 1}
+        options.add_experimental_option('prefs', {'download.default_directory': str(downloads or profile), **several})
         options.set_capability('goog:loggingPrefs', {'browser': 'SEVERE'})
         self.driver = webdriver.Chrome(service=Service(shutil.which('chromedriver')), options=options)
         self.driver.set_script_timeout(SCRIPT_SECONDS)
@@ -73,7 +75,10 @@ class Browser:
 
     def tab_to(self, selector, *keys):
         """Presses Tab until the element has the focus, then the keys or Enter."""
-        until(lambda: self.run('return !!document.querySelector(arguments[0])', selector), selector)
+        until(
+            lambda: self.run('return !!document.querySelector(arguments[0])', selector),
+            lambda: f'{selector} in {self.run("return document.body.innerText")[:500]}: {self.driver.get_log("browser")}',
+        )
         for _ in range(150):
             if self.run('return document.activeElement.matches(arguments[0])', selector):
                 return self.type(*keys or [Keys.ENTER])

@@ -2,7 +2,7 @@
 
 import pytest
 
-from tests.support.estate import basic, estate, until
+from tests.support.estate import basic, bearer, estate, password_of, until
 
 pytestmark = pytest.mark.usefixtures('furnished_estate')
 
@@ -15,6 +15,10 @@ def act(path, status=200, /, **form):
 
 def page_of(name):
     return estate.api('devices', 'admin', key=f'north/{name}', values=1)
+
+
+def alarms_of(name):
+    return [alarm['title'] for alarm in page_of(name)['devices'][0]['alarms']]
 
 
 def report(**degrees):
@@ -30,14 +34,23 @@ def test_a_limit_is_tried_at_once_and_stays_with_its_device():
     (limit,) = until(lambda: page_of('canteen')['limits'], 'the limit is read')
     values = [v for name in ('canteen', 'canteen/freezer') for v in page_of(name)['devices'][0]['values']]
     assert [(v['key'], v['beyond']) for v in values if 'beyond' in v] == [('north/canteen', 'temperature_c below 15')]
+    until(lambda: alarms_of('canteen') == ['temperature_c below 15'], 'the canteen is cold, without a further value')
     report(**{'canteen/freezer': -21, 'canteen/new fridge': 4, 'canteen': 13})
-    until(lambda: page_of('canteen')['devices'][0]['alarms'], 'the canteen is cold')
     history = estate.api('alerts', 'admin', values=1, text='below')['alerts']
     assert [one['device_key'] for one in history] == ['north/canteen']
+    own = estate.api('topics/climate/messages', 'admin', key='north/canteen', one_device=1)['messages']
+    assert [one['key'] for one in own] == ['north/canteen'] * 2
 
-    act('limit', **form, limit=10, replaces=limit['id'])
-    until(lambda: [one['limit'] for one in page_of('canteen')['limits']] == ['10'], 'it is changed')
-    act('limit', **form, limit=10, replaces=limit['id'])  # as after a lost answer
+    act('limit', **form, limit=14, replaces=limit['id'])
+    until(lambda: alarms_of('canteen') == ['temperature_c below 14'], 'the changed limit has its alarm')
+    act('limit', **form, limit=14, replaces=limit['id'])  # as after a lost answer
+
+
+def test_a_lorawan_device_has_its_own_name_in_alarms_and_tables():
+    estate.send('north', {'stream': 'climate', 'device': 'a840', 'dev_eui': 'a840', 'name': 'Sump', 'water_leak': True})
+    (alarm,) = until(lambda: estate.api('alarms', 'admin', values=1, text='leak')['alarms'], 'it leaks')
+    named = estate.api('topics/climate/messages', 'admin', key='north/a840', names=1)['device_names']
+    assert (alarm['device'], named) == ('Sump', {'north/a840': 'Sump'})
 
 
 def test_a_room_has_one_spelling_and_one_temperature():
@@ -64,3 +77,11 @@ def test_a_note_is_kept_if_its_alarm_ends_while_it_is_typed():
 def test_a_list_that_is_saved_as_a_file_is_a_download_in_the_trail():
     estate.api('agents', 'admin', download=1)
     estate.await_entry(user='admin', action='download', detail='/api/v1/agents')
+
+
+def test_whoever_was_signed_in_keeps_the_last_known_state_while_the_log_is_down():
+    session = bearer(estate.post('login', user='caretaker', password=password_of('caretaker'))[1]['token'])
+    estate.log.stop()
+    until(lambda: estate.api('sites', session)['log_error'], 'the console notices')
+    assert [site['name'] for site in estate.api('sites', session)['sites']] == ['north']
+    assert 'only the last known state' in estate.api('devices', session, 503)['error']

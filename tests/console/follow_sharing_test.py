@@ -205,7 +205,7 @@ def test_deleted_records_are_not_shown_from_memory():
 
 
 def test_an_undone_import_is_not_shown_from_memory():
-    create('imported')
+    create('imported', '--retention', 'unlimited')
     rows = write_text(estate.folder / 'history.csv', 'time,sensor,state\n2026-01-05T10:00:00Z,attic,old\n')
     command = 'import', rows, '--site', 'north', '--topic', 'imported', '--yes'
     with followed('imported') as ends:

@@ -9,7 +9,7 @@ from procs import write_text
 from tests.console.browser import Browser, require_browser
 from tests.console.browser_test import InBrowser
 from tests.support.building import MARKUP
-from tests.support.world import BASE, now_ms, report, world
+from tests.support.world import BASE, now_ms, report, until, world
 
 pytestmark = [pytest.mark.full, pytest.mark.usefixtures('opened_world'), pytest.mark.needs('axe_core')]
 
@@ -59,6 +59,9 @@ ca_file = "{folder}/ca.pem"
             r"doors\s.* ago\s+1,234[^]*TOKEN 'a-token-for[^]*<img.*\s+Not known yet[^]*its backlog[^]*next heartbeat"
         )
         self.examine('lake')
+        self.browser.tab_to('[name=download]')
+        (sheet,) = until(lambda: list(folder.glob('profile/lake-*.csv')), 'the file is saved')
+        self.assertRegex(sheet.read_text(), r'\nall,doors,.*1234')
 
 
 def setup_module():

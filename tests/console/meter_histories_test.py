@@ -181,7 +181,7 @@ class Building:
 @pytest.fixture(scope='module')
 def buildings():
     with estate.opened(harness.options.bin, harness.options.log):
-        estate.edgelog('topic', 'create', 'energy', '--partitions', '1')
+        estate.edgelog('topic', 'create', 'energy', '--partitions', '1', '--retention', 'unlimited')
         start_watch()
         estate.add_user('keeper', 'caretaker', '--sites', 'seed-*', '--topics', 'energy')
         estate.add_user('analyst', 'reader', '--topics', 'energy')

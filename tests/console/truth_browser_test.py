@@ -111,7 +111,7 @@ def start_workers():
 
 
 @pytest.fixture(scope='module')
-def programs():
+def programs(opened_world):  # noqa: ARG001
     require_browser()
     with Sites('nyc', 'plain'):
         tell_health('nyc', name='Linden Court Residential Care Home, East Wing', zone=ZONE.key)
@@ -396,3 +396,24 @@ def test_a_dead_service_is_a_fault_on_every_page_that_could_show_it(page):
         page.open(view, r'The service billing is not running\s+no consumer is running; 4 events unread')
     page.open('groups', '1 fault in the flow')
     assert page.each('tr[data-key=billing] .critical', 'one.textContent') == ['No consumers']
+    page.open('groups?show=attention', 'billing')
+    assert 'Problems1' in page.each('.choices button', 'one.textContent')
+
+
+def test_the_events_of_a_topic_have_an_end_a_hint_and_a_file_with_a_sinks_reasons(page):
+    topic, why = 'edgelog.connect.dead-letters', {'__connect.errors.exception.message': b'no such column'}
+    world.topic(topic, [{**event('nyc/hall', now_ms() - n * HOUR, n=f'age-{n}'), 'headers': why} for n in (5, 3, 1)])
+    page.open(f'topics/{topic}?key=hall', 'No matching events. A key begins with its site')
+    page.open(f'topics/{topic}?key=nyc/hall%20&from=4h&to=2h', r'1 event[\s\S]*no such column')
+    rows = page.download(f'{topic}-America-New_York.csv')
+    assert [(row['n'], row['edgelog_rejected_because']) for row in rows] == [('age-3', 'no such column')]
+    page.open(f'topics/{topic}?text=age-5', '1 event')
+    page.run('[...document.querySelectorAll(".tabs a")].find((one) => one.text === "Table").click()')
+    page.shows(r'1 event, newest first[^]*Rejected because')
+
+
+def test_a_timeline_does_not_call_a_dead_letter_lost(page):
+    letter = {'agent': 'plain', 'stream': 'climate', 'reason': 'not_json', 'payload': 'x'}
+    world.topic('edgelog.dead-letters', [event('plain/hall', now_ms() - HOUR, **letter)])
+    page.open('sites/plain', 'Dead letters: ')
+    assert not re.search('Lost|`', page.text('.coverage'))

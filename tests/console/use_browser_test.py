@@ -57,6 +57,13 @@ def test_three_questions(page, width):
         lambda: any('town-hall' in file.read_text() for file in estate.folder.glob('profile/use-*-2*.csv')), 'the file is saved'
     )
 
+    page.tap('Most energy last month')
+    page.shows('^(?![^]*(Loading|Reading)…)')
+    page.tap('Download CSV')
+    (sheet,) = until(lambda: list(estate.folder.glob('profile/sites-*.csv')), lambda: page.run('return document.body.innerText'))
+    assert 'Energy in kWh' in sheet.read_text()
+    sheet.unlink()
+
     page.start(width)
     page.tap('Sites', 'town-hall', 'Energy this month')
     (year,) = (int(label[:4]) for label in labels if label.endswith('-01'))
@@ -81,7 +88,11 @@ def test_a_live_meter_opens_on_its_use_and_can_be_marked(page):
     page.examine('replacement')
     page.tap('Save')
     page.shows(r'60\skWh\s+in \d+ days[^]*The old meter ended at 528\skWh, and the new one began at 1,428\skWh')
-    page.tap('Add to total')
+    page.run('[...document.querySelectorAll(".notes button")].find((one) => one.textContent === "Change").click()')
+    fill(page, old_last=5280)
+    page.tap('Save')
+    page.shows('Last reading of the old meter, in kWh: this does not fit')
+    page.tap('Cancel', 'Add to total')
     fill(page, relation=0)
     page.tap('Save')
     page.shows('Remove from total')
@@ -167,6 +178,15 @@ def test_a_file_of_months_opens_with_its_last_month(page):
     page.start(390)
     page.tap('Sites', 'library', 'bills')
     page.shows(r'January 2024 to December 2024\s+78\skWh\s+in 12 months\s+December')
+
+
+def test_a_counter_that_ends_at_new_year_opens_with_its_december(page):
+    days = [f'2024-{n:02}-01' for n in range(1, 13)] + ['2025-01-01']
+    campus.import_rows('library', [(campus.ms(day), 100 * n) for n, day in enumerate(days, 1)], name='dial')
+    until(lambda: 'library/dial' in str(estate.api('meters/library', 'manager')['meters']), 'the meter is listed')
+    page.start(390)
+    page.tap('Sites', 'library', 'dial')
+    page.shows(r'^(?![^]*January 2025)[^]*January 2024 to December 2024\s+1,200\skWh')
 
 
 @pytest.mark.parametrize(('by', 'days'), [('month', 330), ('month', 1100), ('day', 200)])

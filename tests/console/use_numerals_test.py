@@ -18,7 +18,7 @@ def used():
 @pytest.mark.full
 def test_readings_in_quotes_still_count_once_the_lake_has_them():
     with estate.opened(harness.options.bin, harness.options.log):
-        estate.edgelog('topic', 'create', 'energy', '--partitions', '1')
+        estate.edgelog('topic', 'create', 'energy', '--partitions', '1', '--retention', 'unlimited')
         import_rows('mill', [(ms('2024-01-01'), 1), (ms('2024-01-02'), 2)])  # This makes it a site.
         await_import('mill', 'admin')
         for reading in ('50000', '51000', 'unavailable', '52000.0', '53000'):

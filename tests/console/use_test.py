@@ -28,7 +28,7 @@ from tests.support.world import now_ms
 @pytest.fixture(scope='module', autouse=True)
 def opened():
     with estate.opened(harness.options.bin, harness.options.log):
-        estate.edgelog('topic', 'create', 'energy', '--partitions', '1')
+        estate.edgelog('topic', 'create', 'energy', '--partitions', '1', '--retention', 'unlimited')
         estate.edgelog('topic', 'create', 'edgelog.devices', '--partitions', '1', '--compact')  # as `edgelog watch` does
         estate.add_user('keeper', 'caretaker', '--sites', 'own-*', '--topics', 'energy')
         yield
@@ -225,7 +225,7 @@ def test_a_caretaker_marks_the_total_and_a_replaced_meter():
 
 def test_the_list_ranks_only_a_viewers_own_whole_totals_and_forgets_an_undone_import():
     rows = {site: list(office(kw, 70, DAY)) for site, kw in (('other', 9), ('own-split', 8), ('own-large', 5), ('own-small', 1))}
-    import_rows('own-split', rows['other'], '--total', name='hidden', topic='climate')
+    import_rows('own-split', rows['other'], '--total', '--anyway', name='hidden', topic='climate')
     for site, readings in rows.items():
         import_rows(site, readings, '--beside')
     await_import('own-small', 'keeper')

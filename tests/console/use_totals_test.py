@@ -16,7 +16,7 @@ from tests.support.world import now_ms
 @pytest.fixture(scope='module', autouse=True)
 def opened():
     with estate.opened(harness.options.bin, harness.options.log):
-        estate.edgelog('topic', 'create', 'energy', '--partitions', '1')
+        estate.edgelog('topic', 'create', 'energy', '--partitions', '1', '--retention', 'unlimited')
         estate.watch = start_watch()
         estate.add_user('keeper', 'caretaker', '--sites', '*', '--topics', '*')
         yield
@@ -180,7 +180,7 @@ def test_a_file_says_which_figure_is_not_whole():
 
 
 def test_gas_and_water_have_a_total_each():
-    estate.edgelog('topic', 'create', 'water', '--partitions', '1')
+    estate.edgelog('topic', 'create', 'water', '--partitions', '1', '--retention', 'unlimited')
     for name, topic, daily in (('gas', 'energy', 5), ('tap', 'water', 1), ('garden', 'energy', 2)):
         rows = [(ms('2025-01-01') + n * DAY, daily * (100 + n) / 1000) for n in range(40)]
         import_rows('wet', rows, *(['--total'] if name != 'garden' else []), name=name, topic=topic, field='volume_m3')

@@ -28,20 +28,22 @@ async function periods() {
 async function charts(url, told) {
   const { heldPoints, limitsOf, newTrack, readStep } = await load('tracks'),
     { gaps, pace_ms, end_ms } = JSON.parse(told),
-    pixels = 1200;
+    pixels = 1200,
+    live = { site: 'logged', state: 'ok', last_ms: end_ms, silent_after_ms: 3 * pace_ms, values: [] };
   const ask = async (query) => {
     const given = new URLSearchParams(Object.entries(query).filter(([, value]) => value));
-    return (await fetch(`${url}/api/v1/topics/gappy/series?${given}`)).json();
+    // On a busy machine, the console may close an idle connection just as it is used again.
+    return (await fetch(`${url}/api/v1/topics/gappy/series?${given}`, { headers: { connection: 'close' } })).json();
   };
   let checked = 0;
   for (const [key, own] of Object.entries(gaps))
     for (const days of [1, 7, 30, 90, 365])
-      // A device's chart, and that of Compare.
-      for (const step_ms of [1, 2 ** Math.ceil(Math.log2((days * 864e5) / 200))]) {
+      // A single chart and that of Compare, each for an import and for a device.
+      for (const [step_ms, device] of [1, 2 ** Math.ceil(Math.log2((days * 864e5) / 200))].flatMap((step) => [[step], [step, live]])) {
         const period = { from_ms: end_ms - days * 864e5, to_ms: end_ms },
           track = newTrack('gappy', key, 'c', step_ms);
         while (await readStep([track], ask, period));
-        const limits = limitsOf(track, undefined, period, end_ms, () => {}),
+        const limits = limitsOf(track, device, period, end_ms, () => {}),
           points = heldPoints(track, period, limits),
           where = `${key} over ${days} days`;
         // A value stands for four of its usual steps.
@@ -59,6 +61,7 @@ async function charts(url, told) {
             `${where}: the line breaks at ${iso(point.until_ms)}`,
           );
       }
+  console.log(`${checked} gaps`);
   assert.ok(checked > 100, `only ${checked} gaps were wide enough`);
 }
 

@@ -127,9 +127,9 @@ class Installation:
         await_ready(server, 9292)
         self.traffic.check()
         print(server.type(follow('sudo edgelog setup HOST').replace('HOST', SERVER)))
-        follow('add each login with a wildcard again')
-        for command in re.findall(r'(?m)^sudo edgelog user add .*', PAGE):
-            print(server.type(command))
+        follow('Setup narrows the logins that it has made')
+        users = server.type('sudo edgelog user list')
+        assert all(re.search(rf'(?m)^{name}-1\s.*-\(internal\)', users) for name in ('connect', 'gateway', 'streams')), users
         server.type('sudo systemctl restart edgelog-gateway edgelog-streams edgelog-connect')  # Their passwords must still fit.
         self.traffic.check()
         follow('Upgrade the sites last')

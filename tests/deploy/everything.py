@@ -120,7 +120,7 @@ class Everything:
         letters = 'edgelog consume edgelog.dead-letters'
         harness.until(lambda: 'replayed' in server.attempt(letters)[0], 'the dead letter arrives', 300, 2)
         harness.until(lambda: 'kept' in server.attempt('edgelog consume entries')[0], 'the entries arrive', 300, 2)
-        server.run('edgelog import /var/entries.csv --site north --topic entries --yes')
+        server.run('edgelog import /var/entries.csv --site north --topic entries --yes --anyway')
         server.run('edgelog replay --mapping /var/fixed.toml --yes')
 
     def take_back(self, server: InstalledServer) -> None:

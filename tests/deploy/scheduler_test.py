@@ -9,16 +9,10 @@ from tests.deploy.used_machine_test import Checkout
 from tests.support import harness
 
 SHORT_SUITES = {'path': 'first', 'a': 'check', 'b': 'check', 'c': 'check'}
+SHORT_TESTS = {'unit': 'unit', 'slow': 'unit;slow', 'sim': 'sim', 'seeds': 'seeds', 'compat.x': 'compat', 'tidy': 'lint'}
+QUICK_TESTS = {'quick': SHORT_TESTS, 'quick/suites': SHORT_SUITES}
 TESTS = {
-    'release': {
-        'unit': 'unit',
-        'slow': 'unit;slow',
-        'sim': 'sim',
-        'seeds': 'seeds',
-        'compat.x': 'compat',
-        'tidy': 'lint',
-        'year': 'full',
-    },
+    'release': {**SHORT_TESTS, 'year': 'full'},
     'release/suites': {
         **SHORT_SUITES,
         'x:full': 'full;shard-one;gate',
@@ -65,7 +59,7 @@ class Scheduler(Checkout):
     def outcome(self, *words, scripts=None):
         """The exit code, the last line and the tests that ran. `scripts` says what some tests do."""
         ran = write_text(self.tree / 'ran', '')
-        for folder, tests in TESTS.items():
+        for folder, tests in (TESTS | QUICK_TESTS).items():
             lines = []
             for name, labels in tests.items():
                 script = f'echo {folder}/{name} >>ran; ' + (scripts or {}).get(f'{folder}/{name}', '')
@@ -80,11 +74,11 @@ class Scheduler(Checkout):
 
     def test_test_and_check_share_the_short_tests_and_count_failures_in_the_background(self):
         self.assertEqual(
-            self.outcome('test'), (0, '3 passed, 0 failed, 0 skipped', ['release/sim', 'release/suites/path', 'release/unit'])
+            self.outcome('test'), (0, '3 passed, 0 failed, 0 skipped', ['quick/sim', 'quick/suites/path', 'quick/unit'])
         )
-        rest = [f'release/{name}' for name in ('compat.x', 'seeds', 'slow', 'suites/a', 'suites/b', 'suites/c', 'tidy')]
+        rest = [f'quick/{name}' for name in ('compat.x', 'seeds', 'slow', 'suites/a', 'suites/b', 'suites/c', 'tidy')]
         self.assertEqual(
-            self.outcome('check', scripts={'release/tidy': 'exit 1'}),
+            self.outcome('check', scripts={'quick/tidy': 'exit 1'}),
             (1, '7 passed, 1 failed, 0 skipped', ['dev/decoder', *rest]),
         )
 

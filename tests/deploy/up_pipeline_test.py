@@ -77,6 +77,7 @@ class Up(harness.TestCase):
         (self.pipeline / 'fleet/sites.csv').write_text('agent,bundle,clock\nhome,homes,Europe/Amsterdam\n')
         with (self.pipeline / 'fleet/homes/bundle.toml').open('a') as bundle:
             bundle.write('time_zone = "${clock}"\nfilters = ["thermiq/+/up"]\n[stream.climate]\npriority = 7\n')
+            bundle.write('[[input]]\nname = "doors"\nmapping = "json"\nfilters = ["events/#"]\n')
         up = self.up('first', '--zone', 'Asia/Tokyo')
         self.await_line(up, 'Ctrl-C stops it')
         self.assertEqual(up.stop(60), 0)
@@ -90,6 +91,10 @@ class Up(harness.TestCase):
         subprocess.run(['mosquitto_pub', '-h', '127.0.0.1', '-p', port, '-q', '1', '-r', *message], check=True)
         consume = 'edgelog', 'consume', 'climate', '--from', 'start', '--json', *brokers
         harness.until(lambda: '"1767223800000"' in self.call(*consume).stdout, lambda: self.call(*consume), SECONDS)
+        message = '-t', 'events/doors/front', '-m', '{"open":true}'
+        subprocess.run(['mosquitto_pub', '-h', '127.0.0.1', '-p', port, '-q', '1', '-r', *message], check=True)
+        consume = 'edgelog', 'consume', 'doors', '--from', 'start', *brokers
+        harness.until(lambda: 'home/front' in self.call(*consume).stdout, 'the second input has its event', SECONDS)
 
         (self.pipeline / 'topics.toml').write_text('[climate]\nretention = "31d"\n')
         command = re.search(r'apply any other with: (.*)', up.log.read_text())[1]

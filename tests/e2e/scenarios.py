@@ -23,7 +23,6 @@ import collections
 import json
 import os
 import socket
-import struct
 import sys
 import time
 from pathlib import Path
@@ -31,7 +30,7 @@ from tests.e2e.logs import LOGS, copy, freeze, thaw
 from tests.compat import kafka
 from procs import Process, Trouble, metrics, port_is_free, ready, say, wait_until
 from sites import Link, Site, agent_config, socket_input
-from tests.e2e.verify import parse, read_topic
+from tests.e2e.verify import origin_of, parse, read_topic
 from tests.support.installation import Installation
 
 
@@ -136,7 +135,7 @@ class World(Installation):
             if 'edgelog.fence' in headers:
                 continue
             if 'edgelog.origin' in headers:
-                at[partition] = struct.unpack('>qq', headers['edgelog.origin'])
+                at[partition] = origin_of(headers['edgelog.origin'])
             origin, index = at[partition]
             at[partition] = origin, index + 1
             found.append((partition, offset, key.decode().split('/')[1], int(parse(value)['i']), origin, index,

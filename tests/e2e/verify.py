@@ -24,6 +24,12 @@ import tarfile
 
 from confluent_kafka import Consumer, TopicPartition
 
+
+def origin_of(header):
+    """The two numbers of edgelog.origin, in either form."""
+    return struct.unpack('>qq', header) if len(header) == 16 else tuple(map(int, header.split(b':')))
+
+
 HOUSE_COLUMNS = ('loc', 'level', 'name', 'epoch', 'capability', 'attribute', 'value', 'unit')
 shown = collections.Counter()
 
@@ -164,7 +170,7 @@ class Indices:
 
     def take(self, topic, partition, headers):
         if 'edgelog.origin' in headers:
-            origin, index = struct.unpack('>qq', headers['edgelog.origin'])
+            origin, index = origin_of(headers['edgelog.origin'])
             self.next[partition] = (topic, origin >> 32), index
         if partition in self.next:
             line, index = self.next[partition]

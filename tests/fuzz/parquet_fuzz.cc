@@ -4,12 +4,12 @@
 #include <algorithm>
 
 #include "common/base/assert.h"
+#include "erase/match/eraser.h"
+#include "erase/request/request.h"
 #include "lake/iceberg/manifest.h"
 #include "lake/parquet/encodings.h"
 #include "lake/parquet/reader.h"
 #include "lake/parquet/writer.h"
-#include "lake/requests/request.h"
-#include "lake/rows/eraser.h"
 #include "lake/rows/fixed_columns.h"
 #include "lake/rows/row_maker.h"
 

@@ -9,6 +9,7 @@ from procs import write_text
 from tests.history.model import QUERIES, ZONES, Folder, Model, Table
 
 METERS = 'ams/flat-2', 'ams/flat-2/kitchen', 'ams/flat-20', 'nyc/flat-2'
+JOINING = 'bills', 'daily'  # the queries with lookup tables
 RESULT_DAYS = 400  # The query monthly needs more than a month of daily, and Apache Kafka counts from the window.
 ALARM = 'Opened without a badge'
 
@@ -85,7 +86,7 @@ def write(folder, path, since):
     shutil.rmtree(path, ignore_errors=True)
     write_text(path / 'fleet/sites.csv', 'agent,bundle,zone\n' + ''.join(f'{site},,{zone}\n' for site, zone in ZONES.items()))
     retention = f'retention = "{folder.retention_days}d"\n' if folder.retention_days else ''
-    kept = ''.join(f'[{topic}]\nretention = "{RESULT_DAYS}d"\n' for topic in ('bills', 'daily'))
+    kept = ''.join(f'[{topic}]\nretention = "{RESULT_DAYS}d"\n' for topic in QUERIES)
     write_text(path / 'topics.toml', f'{kept}[energy]\npartitions = 2\n[doors]\npartitions = 2\n{retention}')
     write_text(path / 'queries/tenants.csv', 'key,tenant\n' + ''.join(f'{key},{name}\n' for key, name in folder.tenants.items()))
     for topic, name in folder.queries.items():

@@ -6,7 +6,7 @@ from tests.history.play import Setting, given, play, step
 from tests.support import harness
 from tests.support.apache_kafka import require_log
 
-pytestmark = [pytest.mark.full, pytest.mark.needs('lake_readers'), pytest.mark.apart]
+pytestmark = [pytest.mark.needs('lake_readers'), pytest.mark.apart]
 
 
 def passes(*steps, database='sqlite'):
@@ -19,17 +19,22 @@ def test_results_keep_the_tables_of_their_time():
     passes(
         step('read_meters', meters=('ams/flat-2', 'ams/flat-20'), when='now'),
         step('read_meters', meters=('ams/flat-2', 'nyc/flat-2'), when='3d 00:30'),
+        step('read_meters', meters=('nyc/flat-2', 'ams/flat-20'), when='3d 23:59:59.999'),
+        step('read_meters', meters=('nyc/flat-2', 'ams/flat-20'), when='2d 00:30'),
         step('change_price', site='ams', cents=70),
         step('read_meters', meters=('ams/flat-2',), when='now'),
         step('change_tenant', meter='ams/flat-2', tenant='Cedar'),
-        step('read_meters', meters=('ams/flat-2',), when='as 5'),
+        step('read_meters', meters=('ams/flat-2',), when='as 9'),
         step('import_file', meter='ams/flat-2/kitchen', times=('3d 00:00', '35d 00:30')),
-        step('backdate_tenant', meter='ams/flat-2', days=(35, 1)),
+        step('backdate_tenant', meter='ams/flat-2', days=(35, 1), kill=None),
         step('read_meters', meters=('ams/flat-2',), when='3d 23:59:59.999'),
-        step('undo_import', which=0),
+        step('undo_import', which=0, kill=None),
+        step('erase_until_date', meter='nyc/flat-2', days=2),  # in the middle of a day of Amsterdam
+        step('erase_meter', meter='ams/flat-20', kill=None, command='erase'),
     )
 
 
+@pytest.mark.full
 def test_erasures_take_what_they_name_and_outlast_a_restore():
     passes(
         step('read_meters', meters=('ams/flat-2', 'ams/flat-2/kitchen', 'ams/flat-20', 'nyc/flat-2'), when='3d 00:30'),
@@ -46,6 +51,26 @@ def test_erasures_take_what_they_name_and_outlast_a_restore():
     )
 
 
+@pytest.mark.full
+def test_a_restore_bills_no_former_tenant_and_doubles_no_import():
+    passes(
+        step('read_meters', meters=('ams/flat-2', 'ams/flat-20'), when='3d 00:30'),
+        step('send_unknown_format', meter='nyc/flat-2', card=4711, when='2d 00:30'),
+        step('compare'),
+        step('back_up'),
+        step('import_file', meter='ams/flat-2', times=('3d 00:00', '35d 00:30')),
+        step('replay_letters'),
+        step('correct_readings_in_sql', meter='ams/flat-20', days=(35, 1), kill='command', after='energy'),
+        step('change_price', site='ams', cents=70),
+        step('change_tenant', meter='ams/flat-2', tenant='Cedar'),
+        step('read_meters', meters=('ams/flat-2',), when='now'),
+        step('backdate_price', site='ams', days=(35, 1), kill='streams'),
+        step('restore'),
+        step('read_meters', meters=('ams/flat-2', 'ams/flat-20'), when='3d 00:30'),
+    )
+
+
+@pytest.mark.full
 def test_apply_does_what_plan_has_said():
     passes(
         step('enter', site='ams', cards=(4711, 4712), when='3d 00:30'),
@@ -53,9 +78,13 @@ def test_apply_does_what_plan_has_said():
         step('add_query', topic='visits'),
         step('move_query_to_subfolder', topic='unbadged'),
         step('break_in', site='ams'),
-        step('set_retention', days=3),
-        step('roll_back'),
+        step('apply_and_roll_back', meter='ams/flat-20', tenant='Cedar', toggled='monthly', fee=1000, days=3, when='3d 00:00'),
+        step('erase_after_owner_renames', what='column', card=4711),
     )
+
+
+def test_fixed_seeds():
+    harness.scenario('tests.history.run', '--seeds', '1..2', '--jobs', 2, '--acts', 12, '--shrink', 0)
 
 
 @pytest.mark.full

@@ -8,6 +8,7 @@ from collections import defaultdict
 from collections.abc import Callable
 from dataclasses import dataclass, field, replace
 from datetime import datetime, timedelta
+from itertools import product
 from zoneinfo import ZoneInfo
 
 ZONES = {'ams': ZoneInfo('Europe/Amsterdam'), 'nyc': ZoneInfo('America/New_York')}
@@ -38,16 +39,19 @@ def is_within(key, above):
 class Erasure:
     topics: tuple
     field: str
-    value: str
+    values: tuple  # any of these texts
     from_ms: int = 0
     to_ms: int = FOREVER
 
     def names(self, event):
-        if event.topic not in self.topics or not self.from_ms <= event.time_ms < self.to_ms:
+        return self.has_value(event) and self.from_ms <= event.time_ms < self.to_ms
+
+    def has_value(self, event):
+        if event.topic not in self.topics:
             return False
         if self.field in ('site', 'key'):
-            return is_within(event.key, self.value)
-        return str(event.fields.get(self.field)) == self.value  # 4711 and "4711" are one card, and "0004711" is another.
+            return any(is_within(event.key, value) for value in self.values)
+        return str(event.fields.get(self.field)) in self.values  # 4711 and "4711" are one card, and "0004711" is another.
 
 
 class Table:
@@ -116,6 +120,7 @@ class Query:
     window: Callable
     group: Callable  # (event, tenants) gives a result's key and its other texts, or None if the event does not count
     total: Callable  # (event, prices, folder) gives what the event adds to the result's column `total`
+    shows: tuple = ('site', 'key')  # the events' fields that a result carries
 
 
 def cost(event, prices, _folder):
@@ -135,11 +140,11 @@ def holder(event, _tenants):
 
 
 QUERIES = {
-    'bills': Query('energy', two_seconds, lambda e, tenants: (tenants[e.key], '') if e.key in tenants else None, cost),
+    'bills': Query('energy', two_seconds, lambda e, tenants: (tenants[e.key], '') if e.key in tenants else None, cost, ()),
     'daily': Query('energy', amsterdam_day, lambda e, tenants: (e.key, tenants.get(e.key, 'nobody')), cost_with_fee),
     'monthly': Query('energy', amsterdam_month, lambda e, _: (e.key, ''), used),  # The product adds up `daily` instead.
     'local': Query('energy', day_of_site, lambda e, _: (e.key, ''), used),
-    'visits': Query('doors', amsterdam_day, holder, lambda *_: 1),
+    'visits': Query('doors', amsterdam_day, holder, lambda *_: 1, ('site', 'key', 'person')),
 }
 
 
@@ -153,8 +158,10 @@ class Folder:
     retention_days: int | None = None  # of the topic doors, if the folder states it
 
     def jobs(self):
-        queries = {f'query {path.rpartition("/")[2]}' for path in self.queries.values()}
-        return queries | {f'sink {self.sink}', 'sink readings', 'sink results'}
+        """Each job, with what it depends on. A plan shows a job as changed exactly if that differs."""
+        settings = {'bills': self.tenants, 'daily': (self.tenants, self.fee)}
+        queries = {f'query {path.rpartition("/")[2]}': settings.get(topic) for topic, path in self.queries.items()}
+        return queries | {f'sink {self.sink}': self.table, 'sink readings': None, 'sink results': self.queries.keys() & QUERIES}
 
     def but(self, **changes):
         return replace(self, **changes)
@@ -167,7 +174,7 @@ class Model:
     prices: Table  # by site
     events: list = field(default_factory=list)  # those that still count
     letters: list = field(default_factory=list)  # events that a mapping has refused; they count once they are replayed
-    erasures: list = field(default_factory=list)  # each with the time of its request
+    erasures: list = field(default_factory=list)  # each with the time of its request, and the events that it has left
     alarms: set = field(default_factory=set)  # the doors that a live event has opened without a badge
     retention_days: int = 7
 
@@ -180,24 +187,33 @@ class Model:
         self.tenants.change(now_ms, folder.tenants)
         self.retention_days = folder.retention_days or self.retention_days  # A setting that leaves the folder stays.
 
+    def may_refuse(self, folder):
+        """Where a job would write what another one has written, or a sink would continue in another table."""
+        is_renamed = folder.jobs().keys() - self.folder.jobs() and self.folder.jobs().keys() - folder.jobs()
+        return bool(is_renamed) or folder.table != self.folder.table
+
     def erase(self, erasure, now_ms):
         """It takes what has arrived so far. A later event is stored as usual, whatever its time."""
         self.events = [event for event in self.events if not erasure.names(event)]
         self.letters = [event for event in self.letters if not erasure.names(event)]
-        self.erasures.append((erasure, now_ms))
+        self.erasures.append((erasure, now_ms, {event.n for event in self.events}))
 
     def is_erased_history(self, event):
         """No import may bring such an event."""
-        return any(erasure.names(event) and event.time_ms <= made_ms for erasure, made_ms in self.erasures)
+        return any(erasure.names(event) and event.time_ms <= made_ms for erasure, made_ms, _ in self.erasures)
 
     def replay(self):
         self.events += [replace(event, source='replay') for event in self.letters]
         self.letters = []
 
-    def replace_readings(self, events):
-        """They take the place of all events of exactly their key, from the first one's time to the last one's."""
+    def replaced_by(self, events):
+        """All events of exactly their key, from the first one's time to the last one's."""
         key, times = events[0].key, [event.time_ms for event in events]
-        self.events = [e for e in self.events if e.key != key or not min(times) <= e.time_ms <= max(times)] + events
+        return [e for e in self.events if e.key == key and min(times) <= e.time_ms <= max(times)]
+
+    def replace_readings(self, events):
+        replaced = self.replaced_by(events)
+        self.events = [event for event in self.events if event not in replaced] + events
 
     def undo(self, source):
         self.events = [event for event in self.events if event.source != source]
@@ -207,6 +223,18 @@ class Model:
         if topic in QUERIES:
             return self.results(QUERIES[topic], now_ms)
         return [(e.key, e.time_ms, e.n, e.fields.get('used')) for e in self.events if e.topic == topic]
+
+    def unsure_results(self, topic):
+        """The key and start of each result that a reader may lack: a later event has the erased value, and falls into a window
+        that had ended, and that lies within the erased period."""
+        query, unsure = QUERIES.get(topic), set()
+        for (erasure, made_ms, left), event in product(self.erasures if query else (), self.events):
+            is_later = event.topic == query.topic and event.n not in left and erasure.has_value(event)
+            windows = query.window(event), amsterdam_day(event)  # The product makes months of days.
+            is_reached = any(erasure.from_ms <= start and end <= min(made_ms, erasure.to_ms) for start, end in windows)
+            if is_later and is_reached and erasure.field in query.shows:
+                unsure.add((event.key, windows[0][0]))
+        return unsure
 
     def results(self, query, now_ms):
         """A window that has ended has results. It uses the lookup tables as they were at its end."""

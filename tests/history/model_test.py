@@ -46,7 +46,7 @@ def test_days_and_months_follow_the_clocks():
 
 
 def test_an_erasure_names_a_key_and_those_below_it_within_its_period():
-    erasure = Erasure(('energy',), 'key', 'ams/flat-2', 100, 200)
+    erasure = Erasure(('energy',), 'key', ('ams/flat-2',), 100, 200)
     keys = 'ams/flat-2', 'ams/flat-2/kitchen', 'ams/flat-20', 'nyc/flat-2'
     assert [erasure.names(reading(key, 100)) for key in keys] == [True, True, False, False]
     assert [erasure.names(reading(keys[0], time_ms)) for time_ms in (99, 100, 199, 200)] == [False, True, True, False]
@@ -56,11 +56,20 @@ def test_an_erased_card_leaves_the_dead_letters_of_its_topic_and_no_import_bring
     model = first_model()
     badges = [Event(n, 'doors', 'ams/front', 5, {'card': card}) for n, card in enumerate((4711, '4711', '0004711'))]
     model.letters = [*badges, Event(3, 'energy', 'ams/flat-2', 5, {'card': 4711})]
-    model.erase(Erasure(('doors',), 'card', '4711'), 10)
+    model.erase(Erasure(('doors',), 'card', ('4711',)), 10)
     model.replay()
     assert [event.n for event in model.events] == [2, 3]
     assert model.is_erased_history(badges[0])
     assert not model.is_erased_history(Event(4, 'doors', 'ams/front', 11, {'card': 4711}))
+
+
+def test_only_a_later_event_in_an_erased_window_of_the_past_makes_a_result_unsure():
+    model, day_ms = first_model(), at('2026-03-02T00:00+01:00')
+    model.erase(Erasure(('energy',), 'key', ('ams/flat-2',), from_ms=day_ms), day_ms + 30 * HOUR_MS)
+    hours = {'ams/flat-2': (-1, 1, 25), 'ams/flat-20': (1,)}
+    model.events += [reading(key, day_ms + hour * HOUR_MS) for key in hours for hour in hours[key]]
+    assert model.unsure_results('daily') == {('ams/flat-2', day_ms)}
+    assert model.unsure_results('bills') == model.unsure_results('energy') == set()
 
 
 def test_a_row_that_counts_twice_is_a_difference():

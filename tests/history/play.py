@@ -47,7 +47,7 @@ class Outcome:
 
 def drawn(seed, length, acts):
     """A source of steps. It is sent whether the last one was possible."""
-    chance = random.Random(seed)
+    chance, acts = random.Random(seed), sorted(acts)
     while length:
         (name,) = chance.choices(acts, [ACTS[name].weight for name in acts])
         for _ in range(TRIES):
@@ -75,7 +75,7 @@ def perform(world, source, outcome, trace):
             outcome.steps.pop()
             was_possible = False
         if trace and was_possible:
-            print(f'{time.monotonic() - began:6.1f} s  {each}', flush=True)
+            print(f'{world.folder.name} {time.monotonic() - began:6.1f} s  {each}', flush=True)
 
 
 def play(setting, source):

@@ -8,6 +8,7 @@ from collections import Counter
 from collections.abc import Callable
 from dataclasses import dataclass
 from datetime import UTC, datetime
+from functools import partial
 
 from tests.history.folder import ALARM
 from tests.history.model import QUERIES, ZONES, ms
@@ -74,7 +75,7 @@ def manuals_consumer(world, topic):
 
 @reader("the sinks' tables", [*EVENT_TOPICS, *QUERIES], needs=['sinks'])
 def sink_tables(world, topic):
-    tables = world.door_tables if topic == 'doors' else [topic]
+    tables = {each.table for each in world.model.folders} if topic == 'doors' else [topic]
     return table_rows(topic, [row for table in tables for row in world.database.rows(table)])
 
 
@@ -152,21 +153,24 @@ def running_jobs(world):
     return {f'{kind} {job["name"]}' for kind, job in queries + sinks if job['state'] == 'running'}
 
 
+def difference_in_reader(world, reader, topic):
+    found, expected = reader.read(world, topic), world.model.rows(topic, now_ms())
+    unsure = world.model.unsure_results(topic)
+    return difference(*([row for row in rows if row[:2] not in unsure] for rows in (found, expected)))
+
+
 def comparisons(world):
     """Yields each promise that can be kept with the programs that run, and a function that says how it is broken."""
     model, down = world.model, world.down
     if not down & {'streams', 'sinks'}:
-        yield "the folder's jobs run", lambda: difference(running_jobs(world), model.folder.jobs())
+        yield "the folder's jobs run", lambda: difference(running_jobs(world), list(model.folder.jobs()))
     if not down & {'streams', 'watch'}:
         yield 'exactly the real alarms are raised', lambda: difference(alarms(world), model.alarms)
     for each in READERS:
         for topic in each.topics:
             if each.needs & down or (topic in QUERIES and ('streams' in down or topic not in model.folder.queries)):
                 continue
-            yield (
-                f'{topic} is right in {each.name}',
-                lambda each=each, topic=topic: difference(each.read(world, topic), model.rows(topic, now_ms())),
-            )
+            yield f'{topic} is right in {each.name}', partial(difference_in_reader, world, each, topic)
 
 
 def attempt(compare):
@@ -176,17 +180,19 @@ def attempt(compare):
         return f'cannot be read: {error}'
 
 
+def send_pulses(world):
+    for site in ZONES:
+        key, time_ms = f'{site}/pulse', now_ms()
+        world.send(world.event('energy', key, time_ms), world.event('doors', key, time_ms, person='Owner'))
+
+
 def settle(world):
     """Waits until every reader equals the model.
 
     Each site first sends a pulse. A reader that equals the model has that event, so it is not merely behind."""
     if 'gateway' in world.down:
         world.bring_up('gateway')
-    for site in ZONES:
-        time_ms = now_ms()
-        world.send(
-            world.event('energy', f'{site}/pulse', time_ms), world.event('doors', f'{site}/pulse', time_ms, person='Owner')
-        )
+    send_pulses(world)
     world.await_end_of_windows()
     deadline, pause = time.monotonic() + world.patience, 0.2
     for claim, compare in comparisons(world):

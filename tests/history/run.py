@@ -23,7 +23,7 @@ from tests.history.shrink import as_test, shrink
 from tests.support import harness, lake_readers
 
 ENOUGH_STEPS = 2500  # With fewer, the rarest act may be missing by chance.
-OURS_ONLY = 'back_up', 'restore'  # Apache Kafka has no `edgelog backup`.
+OURS_ONLY = 'back_up', 'restore', 'expire_while_sinks_are_down'  # Apache Kafka has no backup, and waits for no sink.
 
 
 def seeds(text):

@@ -2,18 +2,23 @@
 
 import json
 import os
+import re
 import sqlite3
 import subprocess
+import threading
 import time
 from collections import Counter
-from contextlib import closing
-from dataclasses import dataclass
+from concurrent.futures import ThreadPoolExecutor
+from contextlib import closing, contextmanager
+from dataclasses import dataclass, field
 from datetime import UTC, datetime, timedelta
+from pathlib import Path
 
 import mosquitto
 from confluent_kafka import Consumer, TopicPartition
 from procs import Process, dies_with, find_mosquitto, get, port_answers, write_text
 
+from tests.compat import kafka
 from tests.connect.databases import Postgres
 from tests.history import folder
 from tests.history.model import QUERIES, SHORT_MS, ZONES, Event
@@ -53,6 +58,17 @@ class Answer:
         return [json.loads(line) for line in self.out.splitlines()]
 
 
+@dataclass
+class Backup:
+    """With what has happened since, as far as no site resends it."""
+
+    file: Path
+    folders: int  # how many had been applied
+    imports: set  # the names of those that it has
+    prices: list = field(default_factory=list)  # records of the owner's producer
+    repeats: list = field(default_factory=list)  # each is a function of the world, and repeats a command
+
+
 class Sqlite:
     def __init__(self, path):
         self.path, self.url = path, f'sqlite:{path}'
@@ -90,11 +106,14 @@ class World(Installation):
         if log == 'cloud-broker':  # where `edgelog restore` expects it
             command = self.log.process.command
             command[command.index('--data') + 1] = str(self.root / 'var/lib/edgelog-broker')
+        else:  # By default it looks for expired events every five minutes.
+            soon = {'log.retention.check.interval.ms': 2000, 'log.initial.task.delay.ms': 2000}
+            self.log.server = kafka.ApacheKafka(self.port, str(self.log.data), **self.log.settings(**soon))
         self.environment |= {'TZ': 'Asia/Tokyo'}  # the zone of no site
         self.ports = {name: harness.free_port() for name in (*SERVICES, 'console', 'catalog', 'mqtt')}
-        self.programs, self.sites, self.started_at, self.down, self.expired = {}, {}, {}, set(), set()
+        self.programs, self.sites, self.down, self.expired = {}, {}, set(), set()
         self.commands, self.sent, self.serial, self.times = Counter(), Counter(), 0, []
-        self.backup, self.imports, self.door_tables, self.delivered = None, {}, {'doors'}, 0
+        self.backup, self.imports, self.delivered = None, {}, 0
 
     def install(self):
         is_sqlite = self.database_kind == 'sqlite'
@@ -169,7 +188,6 @@ class World(Installation):
         self.down.discard(name)
         self.programs[name].start()
         self.wait(lambda: port_answers(self.ports[name]), f'{name} starts', pause=0.05)
-        self.started_at[name] = time.monotonic()
 
     def bring_all_up(self):
         for name in sorted(self.down):
@@ -237,12 +255,28 @@ class World(Installation):
     def performs(self, *words):
         """For a command that changes something. A run counts these against the refused ones."""
         self.commands['performed'] += 1
-        return self.edgelog(*words)
+        answer = self.attempt(*words)
+        expect(answer.code == 0 or self.lacks_only_removed_queries(answer), f'edgelog {words[0]} succeeds', answer.text)
+        return answer
+
+    def lacks_only_removed_queries(self, answer):
+        """The results of a removed query cannot follow, so a command that changes the past names it and exits with 1."""
+        removed = {job for each in self.model.folders for job in each.jobs()} - self.model.folder.jobs().keys()
+        complaint = answer.text.rpartition('\nedgelog: ')[2].removesuffix('(exit code 1)')
+        for job in removed:
+            complaint = re.sub(
+                rf'[Tt]he {job} [^:;]*: no edgelog-streams runs it;[^`]*`edgelog group delete [^`]*`', '', complaint
+            )
+        return re.fullmatch(r'(the \w+ is not complete, so repeat this command:)?\W*', complaint)
 
     def refuses(self, claim, *words):
         self.commands['refused'] += 1
         answer = self.attempt(*words)
         expect(answer.code != 0, claim, answer.text)
+
+    def repeat_after_restore(self, command):
+        if self.backup:
+            self.backup.repeats.append(command)
 
     def write_folder(self, wanted):
         return folder.write(wanted, self.folder / 'pipeline', (self.began - timedelta(days=120)).strftime('%Y-%m-%dT00:00:00Z'))
@@ -264,6 +298,26 @@ class World(Installation):
         (self.model.letters if refused else self.model.events).extend(events)
         self.times += [event.time_ms for event in events]
 
+    @contextmanager
+    def traffic(self):
+        """People enter at both sites throughout the block. How many depends on the machine, so no later act refers to them."""
+        times, is_over = list(self.times), threading.Event()
+
+        def enter():
+            while True:
+                self.send(*(self.event('doors', f'{site}/lobby', now_ms(), person='Guest') for site in ZONES))
+                if is_over.wait(0.7):
+                    return
+
+        with ThreadPoolExecutor(1) as pool:
+            sending = pool.submit(enter)
+            try:
+                yield
+            finally:
+                is_over.set()
+        sending.result()
+        self.times = times
+
     def await_delivery(self):
         """Until the log has every event; or the sites, while they are offline."""
         for site, agent in self.sites.items():
@@ -271,18 +325,6 @@ class World(Installation):
             self.wait(lambda: 'gateway' in self.down or not agent.metric('backlog_events'), 'a site delivers')  # noqa: B023
         if 'gateway' not in self.down:
             self.delivered = self.serial
-
-    def await_confirmation(self, site):
-        """Until the site has confirmed that it has delivered its past. A heartbeat does that once it has been online for a
-        minute, and a new connection brings the next one forward."""
-
-        def is_confirmed():
-            return self.edgelog('losses', '--site', site, '--json').rows()[0]['complete_until_ms']
-
-        if not is_confirmed():
-            time.sleep(max(self.started_at['gateway'] + 70 - time.monotonic(), 0))
-            self.kill('mqtt')
-            self.wait(is_confirmed, 'a site confirms its deliveries', 2)
 
     def await_end_of_windows(self):
         """A table changes at some moment within a command. No short window with events may end during that command."""

@@ -230,7 +230,7 @@ class Erasure(WithQueries):
         self.badge(int(time.time() * 1000), 'p1')
         said = self.lake_command(worker, 'erase', 'doors', '--where', 'person=p1', '--dry-run')
         self.assertIn('also covers results of attendance', said)
-        self.assertIn('windows that begin up to 1h later', said)
+        self.assertNotIn('windows that begin up to', said)
         said = self.lake_command(worker, 'erase', 'doors', '--where', 'person=p1', '--yes', '--wait', '3s', code=1)
         self.assertIn('has not computed its results again', said)
         self.badge(int(time.time() * 1000) + 2000, 'p3')

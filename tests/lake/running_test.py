@@ -6,7 +6,7 @@ from datetime import UTC, datetime
 
 import pytest
 
-from tests.lake.running import DAY_MS, Queries, timed
+from tests.lake.running import DAY_MS, Queries, Sink, timed
 from tests.lake.union import Lake, World
 from tests.support import harness
 from tests.support.harness import until
@@ -58,6 +58,58 @@ class Years(harness.TestCase):
         queries.await_results('total', 'wh', {('north/a', 0): 12})
         self.assertEqual([one['value']['wh'] for one in queries.records('total')], [10, 11, 12])
 
+    def test_the_next_holder_of_an_erased_key_has_results_in_the_open_windows(self):
+        world, queries = self.world, self.queries
+        world.edgelog('topic', 'create', 'out-recent', '--retention', 'unlimited')
+        self.lake.topics.append('out-recent')
+        self.lake.start()
+        for key in ('north/a', 'north/b'):
+            self.send(key, 2, 2)
+        queries.add('total', *SUMS, *LONG)
+        looks_back = SUMS[0].replace('GROUP', 'WHERE key IN (SELECT key FROM earlier) GROUP'), SUMS[1]
+        queries.add('recent', *looks_back, 'window = "1s"', 'wait = "0"', 'around.earlier = { topic = "climate", before = "2m" }')
+        queries.restart()
+        sink = Sink(world, 'out-total', recent='out-recent')
+        until(lambda: len(sink.rows('key')) == len(sink.rows('key', 'recent')) == 2, 'the sink has the results')
+        world.edgelog('erase', 'climate', '--where', 'key=north/a', '--yes')
+        self.assertEqual((sink.rows('key'), sink.rows('key', 'recent')), ([('north/b',)], [('north/b',)]))
+        self.assertEqual({one['key'] for one in queries.records('total') + queries.records('recent')}, {'north/b'})
+
+        world.produce('climate', [timed('north/a', int(time.time() * 1000), wh=5)])
+        wanted = [('north/a', 5), ('north/b', 2)]
+        for table in ('results', 'recent'):
+            until(lambda table=table: sorted(sink.rows('key, wh', table)) == wanted, f'{table} has the later result')
+        world.edgelog('erase', 'climate', '--where', 'key=north/nobody', '--yes')  # Each store goes through its requests again.
+        queries.await_results('total', 'wh', {(key, 0): wh for key, wh in wanted})
+        self.lake.catch_up('out-recent')
+        self.lake.await_offer('out-recent')
+        world.trim('out-recent')
+        self.assertEqual(sorted((row['key'], row['wh']) for row in world.ask('SELECT key, wh FROM "out-recent"')), wanted)
+
+    def test_a_window_that_the_erased_period_cuts_takes_later_events_of_the_next_holder(self):
+        world, queries = self.world, self.queries
+        for key in ('north/a', 'north/b'):
+            self.send(key, 5)
+        queries.add('days', *SUMS, 'window = "1d"', 'zone = "UTC"')
+        queries.restart()
+        sink = Sink(world, 'out-days')
+        until(lambda: len(sink.rows('key')) == 2, 'the sink has the results')
+        noon = datetime.fromtimestamp((day(5) + DAY_MS // 2) / 1000, UTC).isoformat()
+        world.edgelog('erase', 'climate', '--where', 'key=north/a', '--to', noon, '--yes')
+        self.assertEqual(sink.rows('key'), [('north/b',)])
+        world.produce('climate', [timed('north/a', day(4) - 1, int(time.time() * 1000), wh=5)])
+        wanted = [('north/a', 5), ('north/b', 1)]
+        until(lambda: sorted(sink.rows('key, wh')) == wanted, 'the sink has the later result')
+
+        sink.process.stop()
+        sink.database.unlink()
+        sink.process.start()
+        until(lambda: sorted(sink.rows('key, wh')) == wanted, 'a new table has it too')
+        sink.process.stop()
+        sink.process.start()
+        world.edgelog('erase', 'climate', '--where', 'key=north/nobody', '--yes')
+        self.assertEqual(sorted(sink.rows('key, wh')), wanted)
+
     def test_results_are_read_from_the_lake_with_the_last_correction_of_each(self):
         world, queries = self.world, self.queries
 
@@ -83,6 +135,11 @@ class Years(harness.TestCase):
         self.assertEqual(
             [(one['key'], one['value']) for one in map(json.loads, printed)],
             [('north/all', {'window_start_ms': day(20), 'site': 'berlin', 'wh': 2})],
+        )
+
+        chart = world.api('topics/out-days/series', 'admin', key='north/all', field='wh')
+        self.assertEqual(
+            [(point['at_ms'], point['mean']) for point in chart['points']], [(day(30), 2), (day(20), 2), (day(10), 1)]
         )
 
         # The table now keeps a row that the log has corrected.

@@ -177,7 +177,7 @@ class World(Estate):
         until(lambda: self.request('/api/v1/topics/doors/messages', basic('admin'))[0] == 200, 'the console reaches the log')
 
     def import_file(self, file: Path, site: str, topic: str) -> None:
-        self.edgelog('import', file, '--site', site, '--topic', topic, '--yes')
+        self.edgelog('import', file, '--site', site, '--topic', topic, '--yes', '--anyway')  # A lake may come later.
 
     def steps(self, path: str, user: str, **query: object) -> Iterator[Json]:
         cursor = ''

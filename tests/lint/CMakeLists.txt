@@ -10,6 +10,10 @@ edgelog_script(lint.headers LABEL lint TIMEOUT 7200 COMMAND ${PYTHON3} tools/che
 edgelog_script(lint.headers.self_test LABEL lint COMMAND ${PYTHON3} tools/check_headers.py --self-test)
 edgelog_script(lint.floor LABEL lint TIMEOUT 7200 COMMAND ${PYTHON3} tools/check_floor.py)
 edgelog_script(lint.floor.self_test LABEL lint COMMAND ${PYTHON3} tools/check_floor.py --self-test)
+if(NOT CMAKE_CXX_COMPILER_ID STREQUAL "GNU")  # Otherwise the build has shown it.
+  edgelog_script(lint.gcc LABEL lint TIMEOUT 7200 COMMAND ${PYTHON3} tools/check_gcc.py)
+endif()
+edgelog_script(lint.gcc.self_test LABEL lint COMMAND ${PYTHON3} tools/check_gcc.py --self-test)
 edgelog_script(lint.python LABEL lint TIMEOUT 900 COMMAND ${PYTHON3} tools/check_python.py)
 edgelog_script(lint.web LABEL lint TIMEOUT 900 COMMAND ${PYTHON3} tools/check_web.py)
 edgelog_script(lint.web.self_test LABEL lint TIMEOUT 900 COMMAND ${PYTHON3} tools/check_web.py --self-test)

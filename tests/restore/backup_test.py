@@ -72,7 +72,8 @@ class Backup(harness.TestCase):
         return '--brokers', self.public, '--kafka-config', write_text(self.folder / f'{user}.toml', text)
 
     def edgelog(self, *words, code=0, stdin=''):
-        place = self.login('admin', 'a long secret') if words[0] in ('user', 'backup') else ('--brokers', self.address)
+        needs_login = {'user', 'backup', '--commands'}
+        place = self.login('admin', 'a long secret') if needs_login.intersection(words) else ('--brokers', self.address)
         done = self.call('edgelog', *words, *place, stdin=stdin)
         self.assertEqual(done.returncode, code, done.stdout + done.stderr)
         return done.stderr if code else done.stdout
@@ -211,13 +212,17 @@ class Backup(harness.TestCase):
         secrets = [write_text(etc / name, f'old {name}\n' + 'kept\n' * name.endswith('s')) for name in names]
         for user in ('left', 'changed', 'narrowed', 'stays'):
             self.set_user('add', user, 'the first password', '--role', 'reader', '--topics', 'doors')
+        self.edgelog('user', 'add', 'writes', '--role', 'writer', '--topics', '*')
         self.edgelog('backup', '--root', self.root)
         (self.file,) = nightly.iterdir()
 
         self.edgelog('user', 'add', 'narrowed', '--role', 'reader', '--topics', 'lifts', '--replace')
         self.set_user('password', 'changed', 'the second password')
         self.edgelog('user', 'remove', 'left', '--yes')
-        self.assertIn('still removed: left\n', self.edgelog('restore', self.file, '--root', self.folder / 'spare', '--dry-run'))
+        rehearse = 'restore', self.file, '--root', self.folder / 'spare', '--dry-run'
+        self.assertRegex(self.edgelog(*rehearse), 'still removed: left\n.*later rights: narrowed\n')
+        self.edgelog('topic', 'create', 'setpoints', '--commands', '1h')
+        self.assertIn('later rights: narrowed, writes\n', self.edgelog(*rehearse))
         self.assertEqual(self.call('edgelog-enrol', 'revoke', 'ams', '--dir', enrol).returncode, 0)
         sites = self.call('edgelog-enrol', 'list', '--dir', enrol).stdout
         write_text(etc / 'console.toml', 'token_file = "state.token"\n')

@@ -16,15 +16,13 @@ if(EDGELOG_SANITIZE)
   set_target_properties(edgelog-sim PROPERTIES EXCLUDE_FROM_ALL TRUE)  # only `simulators` makes it: too slow for seeds
 endif()
 # ./run test runs the label `sim`; ./run check adds `seeds`, at a low priority beside other tests, hence their limit.
-# The gate adds `full`.
+# The gate adds `full`, which needs optimised programs.
 foreach(kind edge refill commands broker cluster transactions tiered groups restore operator)
   add_test(NAME sim.${kind} COMMAND edgelog-sim ${kind} --seeds 1..3 --jobs 1)
-  add_test(NAME sim.${kind}.more COMMAND edgelog-sim ${kind} --seeds 4..60 --jobs 2)
-  add_test(NAME sim.${kind}.most COMMAND edgelog-sim ${kind} --seeds 61..300 --jobs 2)
+  add_test(NAME sim.${kind}.more COMMAND edgelog-sim ${kind} --seeds 4..300 --jobs 2)
   add_test(NAME sim.${kind}.twice COMMAND edgelog-sim ${kind} --twice 1..10)
   set_tests_properties(sim.${kind} PROPERTIES LABELS sim TIMEOUT 1800)
-  set_tests_properties(sim.${kind}.more sim.${kind}.twice PROPERTIES LABELS seeds TIMEOUT 3600)
-  set_tests_properties(sim.${kind}.most PROPERTIES LABELS full TIMEOUT 3600)
+  set_tests_properties(sim.${kind}.more sim.${kind}.twice PROPERTIES LABELS full TIMEOUT 3600)
 endforeach()
 # In this one, a gateway's session is cut until after the sites have begun to idle.
 add_test(NAME sim.edge.late_return COMMAND edgelog-sim edge --seed 710000007996)
@@ -70,5 +68,5 @@ if(NOT EDGELOG_SANITIZE)
   set_target_properties(test_power_cuts PROPERTIES RUNTIME_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR}/tests)
   add_dependencies(simulators test_power_cuts)
   add_test(NAME sim.power_cuts COMMAND test_power_cuts)
-  set_tests_properties(sim.power_cuts PROPERTIES LABELS seeds TIMEOUT 3600 COST 1000)  # It has one thread, so it starts early.
+  set_tests_properties(sim.power_cuts PROPERTIES LABELS full TIMEOUT 3600 COST 1000)  # It has one thread, so it starts early.
 endif()

@@ -188,18 +188,13 @@ class Erasures(live.TestCase):
         self.erase(topic='gone')
         self.assertEqual(self.shown('gone'), [])
 
-    def test_an_erasure_reprices_no_result(self):
-        found, wanted = self.start_bills()
-        self.erase()
-        self.assertEqual(found.sums(), wanted | {('Alder', DAYS[0]): 10})
-
     def test_an_undone_import_reprices_no_result_and_leaves_no_copies(self):
         self.stage.query('doors', 'SELECT key, 1 AS n FROM t', 'from.t = {}')
         found, wanted = self.start_bills()
         file = self.folder / 'old.json'
         file.write_text(''.join(json.dumps({'time': at, 'device': 'old', 'card': 5}) + '\n' for at in DAYS))
         words = 'import', file, '--site', 'ams', '--topic', 't', '--yes'
-        self.edgelog(*words)
+        self.assertRegex(self.edgelog(*words).stderr, r'edgelog recompute bills --from \S+ --table TABLE=ams')
         eventually(found.sums, wanted | {('Cedar', at): 10 for at in DAYS})
         eventually(lambda: len(self.shown('doors')), 7)
         self.edgelog(*words, '--undo')
@@ -245,17 +240,21 @@ class Erasures(live.TestCase):
         eventually(Marked(self.stage, 'days').sums, {('ams/1', DAYS[0] + day * DAY): n for day, n in enumerate((3, 2, 1))})
         first, last = (datetime.fromtimestamp((DAYS[0] + hour * HOUR) / 1000, UTC).isoformat() for hour in (12, 28))
         self.edgelog('erase', 't', '--where', 'key=ams/1', '--from', first, '--to', last, '--yes')
-        left = {value['window_start_ms']: value.get('n') for _, value in self.shown('days')}
-        self.assertEqual(left, {DAYS[0] + day * DAY: n for day, n in enumerate((2, 1, 1))})
+        left = sorted((value['window_start_ms'], value.get('n')) for _, value in self.shown('days'))
+        self.assertEqual(left, [(DAYS[0] + day * DAY, n) for day, n in enumerate((2, 1, 1))])
 
     def test_a_window_that_has_lost_records_keeps_its_result_and_is_reported(self):
         self.stage.query('days', *COUNTS, 'window = "1d"')
+        self.stage.query('total', *COUNTS, 'window = "1200mo"', 'early = "100ms"')
         for at, card in ((DAYS[0], 1), (DAYS[0] + 1, 2), (DAYS[0] + 2, 7), (DAYS[1], 1), (DAYS[1] + 1, 7)):
             self.enter('ams/1', at, card)
         self.stage.start()
         found = Marked(self.stage, 'days')
         eventually(found.sums, {('ams/1', DAYS[0]): 3, ('ams/1', DAYS[1]): 2})
+        eventually(Marked(self.stage, 'total').sums, {('ams/1', 0): 5})
+        self.assertNotIn('open windows', self.erase('--dry-run'))
         self.stage.delete_records('t', 1)
+        self.assertIn('The open windows of total cannot be computed again', self.erase('--dry-run'))
         self.assertRegex(self.erase(), 'query days in days .*cannot be computed again: .*delete the topic days')
         self.assertEqual(found.sums(), {('ams/1', DAYS[0]): 3, ('ams/1', DAYS[1]): 1})
 

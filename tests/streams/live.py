@@ -39,9 +39,9 @@ class Current(Results):
 
 
 class TestCase(harness.TestCase):
-    def open_log(self):
+    def open_log(self, name='log'):
         require_log()
-        log = logs.LOGS[self.args.log](self.bin, self.folder / 'log', harness.free_port(), harness.free_port())
+        log = logs.LOGS[self.args.log](self.bin, self.folder / name, harness.free_port(), harness.free_port())
         self.addCleanup(log.stop)
         log.start()
         return log

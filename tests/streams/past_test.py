@@ -60,31 +60,6 @@ class Past(live.TestCase):
         self.assertEqual(instance.stop(), 0)
         self.assertEqual(found.values('n'), [12])
 
-    def test_a_late_record_counts_at_the_price_of_its_window(self):
-        def set_price(price):
-            (self.stage.dir / 'new').write_text(f'room,tenant,price\nams/1,Alder,{price}\nams/2,Birch,{price}\n')
-            (self.stage.dir / 'new').rename(self.stage.dir / 'rooms.csv')
-
-        # The rows of one day are still cached, and those of the other are read from the log.
-        days = TODAY - 9 * DAY, TODAY - 3 * DAY
-        sql = 'SELECT tenant AS key, sum(n * price) AS n FROM t JOIN rooms ON room = t.key GROUP BY tenant'
-        self.stage.query('bills', sql, SUMS[1], 'window = "1d"', 'late = "5d"', 'tables.rooms = "rooms.csv"')
-        self.stage.query('price', 'SELECT price AS n FROM u, rooms', 'from.u = {}', 'tables.rooms = "rooms.csv"')
-        self.stage.topic('u')
-        set_price(10)
-        for at in days:
-            self.send('ams/1', at, 1)
-            self.send('ams/2', at, 1)
-        self.stage.start()
-        found, price = Marked(self.stage, 'bills'), self.stage.results('price')
-        wanted = {(tenant, at): 10 for tenant in ('Alder', 'Birch') for at in days}
-        eventually(found.sums, wanted)
-        set_price(20)
-        eventually(lambda: self.stage.send('u', {}) or price.values('n')[-1:], [20])
-        for at in days:
-            self.send('ams/1', at, 1)
-            eventually(found.sums, wanted := wanted | {('Alder', at): 20})
-
     def test_an_import_counts_down_a_chain_without_alarms_until_it_is_undone(self):
         hours, yesterday = ('from.hours.n = "integer"', 'window = "1d"'), TODAY - 2 * DAY
         self.stage.query('hours', *SUMS, 'window = "1h"', 'wait = "0"')

@@ -85,6 +85,21 @@ class Versions(live.TestCase):
         self.use('ams/1', DAYS[1] + HOUR)
         eventually(self.found.sums, leased | bills(('Cedar', 1, 2)))
 
+    def test_the_past_of_a_table_moves_to_another_cluster(self):
+        self.let('ams/1,Alder', 'rio/1,Birch')
+        self.start_bills(FILE)
+        self.let('ams/1,Cedar', 'rio/1,Birch')
+        eventually(self.stored_tenants, ['Alder', 'Birch', 'Cedar'])
+        self.instance.kill()
+        old, new = self.stage, self.open_stage(self.open_log('new-log'), 'new')
+        self.assertIn('Copied 4 lookup table records', self.edgelog('migrate', new.brokers))
+        self.stage = new
+        new.topic('t', 2)
+        self.let('ams/1,Cedar', 'rio/1,Hazel')
+        self.start_bills(FILE)
+        self.stage = old
+        self.assertIn('keep the past that their lookup tables have there: bills', self.edgelog('migrate', new.brokers))
+
     def test_a_new_select_is_previewed_and_reaches_every_reader_without_alarms(self):
         total = 'SELECT sum(n) AS n FROM bills', 'from.bills.n = "integer"', 'window = "1d"', 'wait = "0"'
         self.stage.query('total', *total, 'alarm = "Billed"', 'start = "earliest"')

@@ -112,6 +112,17 @@ class Replacements(live.TestCase):
         await_step(4910)
         self.assertEqual(days.marks[4:], [{'edgelog.again'}] * 2)
 
+    def test_removing_a_misdated_replacement_corrects_the_day_of_its_jump(self) -> None:
+        for hour, wh in ((3, 200_020), (4, 200_030)):
+            self.stage.send('t', {'energy_wh': wh}, SECOND + hour * HOUR, key='ams/1')
+        self.record({'replaced_ms': SECOND + 2 * DAY, 'old_last': 5030, 'new_first': 200_000})
+        self.stage.query('days', USE, FIELDS, 'window = "1d"')
+        self.stage.start()
+        days = Marked(self.stage, 'days')
+        eventually(days.sums, self.days(4910 + 30 + 10), 60)
+        self.record()
+        eventually(days.sums, self.days(200_030 - 110), 60)
+
     def test_a_replacement_reprices_no_other_result_and_retracts_one_that_rested_on_the_jump(self) -> None:
         self.set_price(1)
         self.stage.query('bills', BILLS, FIELDS, 'window = "1d"', 'tables.prices = "prices.csv"')

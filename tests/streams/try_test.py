@@ -65,6 +65,8 @@ class Try(unittest.TestCase):
         for cells in ['12 A', '14 A'], ['1 kW', '500 W'], ['1 kW', 'none']:
             self.assertEqual(result(cells, 'm.x'), cells[:1])
         self.assertEqual(result(['1'], 't.time_ms'), [1_709_280_000_000])
+        self.query('SELECT n FROM t', b'{"time_ms":"2024-03-01T09:00","n":1}\n', code=1)
+        self.assertIn('line 1: time_ms: expected milliseconds since 1970, or a time with its UTC offset', self.stderr)
 
     def test_examples_equal_an_independent_computation(self):
         shutil.copytree(ROOT / 'examples/queries', self.dir, dirs_exist_ok=True)

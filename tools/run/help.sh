@@ -14,7 +14,7 @@ T
     test) cat <<'T'
 ./run test [TEST ARGS... | --gate [PART [PATTERN]] | --full [SHARD...]]   builds and runs tests; the last line is "N passed, N failed, N skipped"
   Without arguments: the unit tests, a few seeds of each simulator, and one real path through each program, with killed
-  processes and a real Kafka client. The programs are unoptimised, unless CI=true.
+  processes and a real Kafka client. The programs are unoptimised; a TEST with CI=true gets optimised ones.
   TEST     a folder of C++ tests with flags of GoogleTest; another folder or a NAME_test.py with arguments of pytest;
            or a scenario program, such as tests/connect/run.py, with its own arguments
   --gate   the tests that a release must pass, as root. PART is short, seeds, sanitized, long or upgrade; each continues
@@ -33,8 +33,8 @@ T
 T
     ;;
     check) cat <<'T'
-./run check   what CI runs after ./run test, on optimised programs: the other tests with real processes and clients, lint,
-  the simulators' seeds up to 60, and decoders under ASan and UBSan
+./run check   what CI runs after ./run test, on the same programs: the other tests with real processes and clients, lint,
+  the simulators' seeds that once failed, and decoders under ASan and UBSan
   ./run check
 T
     ;;
@@ -133,7 +133,7 @@ T
 ./run package [--debian 12|13] [--arch arm64] [--preset PRESET | --bin DIR]   builds Debian packages into build/packages
   --debian N       for that release of Debian (default: this machine's)
   --arch arm64     only the agent, cross-compiled
-  --preset PRESET  package (default: -O2, LTO, hardened), or release, which reuses what ./run up and ./run check compiled
+  --preset PRESET  package (default: -O2, LTO, hardened), or release, which reuses what ./run up compiled
   --bin DIR        package these programs instead of building any
   Another release or architecture is built in a chroot under build/chroots, which needs root. Prints the packages' folder.
   ./run package
@@ -180,7 +180,7 @@ edgelog: an IoT edge-to-cloud event pipeline.
   ./run package build Debian packages, or the agent's archives for any Linux
   ./run release build and try everything that a release publishes
   ./run test    build and run the first tests, or any one test
-  ./run check   what CI adds: all tests with real processes, lint, more seeds, sanitizers
+  ./run check   what CI adds: all tests with real processes, lint, sanitizers
   ./run e2e     recorded buildings through real processes that are killed
   ./run sim     the deterministic simulators
   ./run bench   benchmarks

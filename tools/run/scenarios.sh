@@ -19,7 +19,7 @@ sim() {
   [ "${1:-}" != history ] || exec "${module[@]}" tests.history.run "${@:2}"  # It builds the programs unless it gets --bin.
   build release simulators || exit 1
   case "${1:-}" in
-    "") stage "simulators: seeds" ctest_stage release "sim|seeds" -j "$jobs" ;;
+    "") stage "simulators: seeds" ctest_stage release "sim|seeds|full" -R '^sim\.' -j "$jobs" ;;
     --new-seeds) try_new_seeds "${@:2}"; verdict ;;
     --mutants) exec "$python" tests/sim/mutants/run.py "${@:2}" ;;
     *) exec build/release/bin/edgelog-sim "$@" ;;

@@ -11,16 +11,16 @@ test_short() {  # test_short PRESET
 }
 
 # Lint and the seeds only compute, so they take the processor time that the real processes and the last build leave.
-check() {
-  if build_or_fail release all benchmarks; then
-    stage "slow unit tests, and the gateway with a real broker" ctest_stage release "slow|compat" -j "$jobs" || true
-    begin_beside 10 release "lint|seeds" -j "$jobs"
-    stage "real processes and clients that we did not write" suites_stage release check -j "$(side_by_side 4)" || true
+check() {  # check PRESET
+  if build_or_fail "$1" all slow_tests benchmarks && prepare_lint; then
+    stage "slow unit tests, and the gateway with a real broker" ctest_stage "$1" "slow|compat" -j "$jobs" || true
+    begin_beside 10 "$1" "lint|seeds" -j "$jobs"
+    stage "real processes and clients that we did not write" suites_stage "$1" check -j "$(side_by_side 4)" || true
   fi
   if build_or_fail dev decoders; then
     stage "decoders, sanitized" sanitized dev ctest_stage dev decoders -j "$jobs" || true
   fi
-  [ -z "$beside" ] || stage "lint and more seeds" end_beside || true
+  [ -z "$beside" ] || stage "lint, and seeds that once failed" end_beside || true
 }
 
 googletest_of() {  # googletest_of PATH: prints that folder's program, if it has one
@@ -49,9 +49,12 @@ test_one() {  # test_one PRESET PATH ARGUMENT...
   exec "build/$1/tests/$program" "${@:3}"
 }
 
+# Lint reads the units and the commands of the preset release.
+prepare_lint() { build_or_fail release headers_optimised headers_hot headers_tests; }
+
 lint() {
   local bad=0 check code
-  for check in layers bans sizes format headers floor python web tidy; do
+  for check in layers bans sizes format headers floor gcc python web tidy; do
     code=0
     stage "lint: $check" awaited "$python" "tools/check_$check.py" >&2 || code=$?
     [ $code = 0 ] || bad=1

@@ -187,6 +187,10 @@ void Alarms::apply_changed_rules(Now now) {
 
 void Alarms::pass_time(const Presences& sites, Now now) { sensing_.pass(sites, now, taker(sites, now)); }
 
+void Alarms::try_new_limits(const EventView& event, const Origin& origin, const Presences& sites, Now now) {
+  sensing_.try_new_limits(event, origin, sites, now, taker(sites, now));
+}
+
 void Alarms::add(const EventView& event, const Origin& read_from, const Presences& sites, Now now) {
   if (!record::find_header(event.record, refill::refill_header)) return read(event, read_from, sites, now);
   refill_.note_event({agent_sender_of(event), read_from.place}, now);

@@ -27,6 +27,8 @@ class Alarms {
 
   // Events that were added before a restart may come again.
   void add(const EventView& event, const Origin& origin, const Presences& sites, Now now);
+  // See Sensing::try_new_limits().
+  void try_new_limits(const EventView& event, const Origin& origin, const Presences& sites, Now now);
   // Takes any dead letter. An alarm in one whose event may never have arrived is told as a possible repeat.
   void add_dead_letter(const EventView& letter, Origin origin, const Presences& sites, Now now);
   // Takes or ends the alarm with this id. If somebody or something was quicker, it only adds the note.

@@ -60,8 +60,8 @@ Notice Alarms::new_alarm(const Step& step) const {
   Notice alarm{
       std::string(alarm_kind), signal.title, "", time_of(step), alarm_id_of(event, origin, signal), site, origin.topic};
   alarm.labels = labels_of(sites, site);
-  alarm.device = names_.text_for(site, event.key());
   alarm.event = std::make_shared<const Event>(copy_event(event, event_bytes_kept));
+  alarm.device = names_.text_for(site, *alarm.event, origin.topic);
   alarm.alarm = {event.partition,
                  origin.possible_repeat ? unknown : event.offset,
                  event.time_ms,

@@ -149,7 +149,7 @@ void Alarms::hold_for_survey(std::vector<std::string>& due, const Presences& sit
 
 void Alarms::name_devices() {
   const auto name = [this](Notice& alarm) {
-    if (alarm.event) alarm.device = names_.text_for(alarm.site, alarm.event->key.value_or(""));
+    if (alarm.event) alarm.device = names_.text_for(alarm.site, *alarm.event, alarm.topic);
   };
   for (auto& [key, alarm] : journal_.notices()) name(alarm);
   for (auto& [key, series] : journal_.repeats().all()) name(series.newest);

@@ -72,12 +72,22 @@ std::string unheard_memo(const Audience& audience, const Digest::Unheard& device
   return fmt::format("{}/{}/unheard", audience.id, device.site);
 }
 
+// The oldest come first. Those with the same time stay together, since the memo could not tell them apart.
+void choose_unheard(Digest& digest, const Audience& audience, Journal& faults) {
+  std::vector<Digest::Unheard>& all = digest.unheard;
+  std::erase_if(all,
+                [&](const Digest::Unheard& one) { return one.last_ms <= faults.memo(unheard_memo(audience, one)); });
+  std::ranges::stable_sort(all, {}, &Digest::Unheard::last_ms);
+  if (all.size() <= Digest::names_max) return;
+  const std::int64_t until_ms = all[Digest::names_max - 1].last_ms;
+  digest.unheard_later = static_cast<std::int64_t>(
+      std::erase_if(all, [until_ms](const Digest::Unheard& one) { return one.last_ms > until_ms; }));
+}
+
 }  // namespace
 
 void complete_digest(Digest& digest, const Audience& audience, const DigestSources& sources, std::int64_t wall_ms) {
-  std::erase_if(digest.unheard, [&](const Digest::Unheard& device) {
-    return device.last_ms <= sources.faults.memo(unheard_memo(audience, device));
-  });
+  choose_unheard(digest, audience, sources.faults);
   if (audience.people || audience.hears_all()) add_noisy(digest, audience, sources, wall_ms);
   // Notes ask for nothing, so people get them only along with something that does.
   if (audience.hears_all() && !(audience.people && digest.empty())) add_on_record(digest, audience, sources, wall_ms);

@@ -48,7 +48,7 @@ void Ledger::update(const Observation& observation, const SiteFacts& facts, Now 
     if (suspects_.contains(key))
       open(key, id, facts, now);
     else
-      resolve(key, id, now);
+      resolve(key, id);
   }
 }
 
@@ -132,12 +132,17 @@ void Ledger::drop_suspects(const SiteFacts& facts, Now now) {
   });
 }
 
+// The message about its end waits for a relapse, but the history says at once since when it is gone.
 void Ledger::time_absences(const Found& found, const Observation& observation, Now now) {
-  for (const auto& [key, notice] : journal_.notices()) {
-    if (notice.open && !found.contains(key) && !observation.unknown(notice.kind, notice.subject))
+  for (auto& [key, notice] : journal_.notices()) {
+    const bool is_absent = notice.open && !found.contains(key) && !observation.unknown(notice.kind, notice.subject);
+    if (is_absent)
       absent_since_.try_emplace(key, now.steady_ms);
     else
       absent_since_.erase(key);
+    if (!notice.open || is_absent == (notice.ended_ms >= 0) || (!is_absent && !found.contains(key))) continue;
+    notice.ended_ms = is_absent ? now.wall_ms : unknown;
+    journal_.store(key);
   }
 }
 
@@ -194,11 +199,10 @@ void Ledger::supersede(const std::string& key, std::int64_t id, Now now) {
   journal_.store(copy_key);
 }
 
-void Ledger::resolve(const std::string& key, std::int64_t id, Now now) {
+void Ledger::resolve(const std::string& key, std::int64_t id) {
   Notice& notice = *journal_.find(key);
   notice.open = false;
   notice.id = id;
-  notice.ended_ms = now.wall_ms - (now.steady_ms - absent_since_.at(key));
   journal_.archive(notice);
   journal_.store(key);
   absent_since_.erase(key);

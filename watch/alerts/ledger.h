@@ -60,7 +60,7 @@ class Ledger {
   bool is_time_to_tell(const std::vector<Due>& changes, std::int64_t steady_ms) const;
   void open(const std::string& key, std::int64_t id, const SiteFacts& facts, Now now);
   void supersede(const std::string& key, std::int64_t id, Now now);
-  void resolve(const std::string& key, std::int64_t id, Now now);
+  void resolve(const std::string& key, std::int64_t id);
 
   Journal& journal_;
   const std::int64_t wait_ms_;

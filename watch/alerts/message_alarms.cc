@@ -2,7 +2,7 @@
 // begins with what happened, where, and what to do. Keys, labels, readings and commands come last.
 #include <fmt/core.h>
 
-#include "ops/devices/door_name.h"
+#include "ops/devices/own_name.h"
 #include "ops/model/format.h"
 #include "watch/alerts/wording.h"
 
@@ -12,7 +12,7 @@ namespace {
 // The given name and room. Empty if it has none, or if the reader may not know the device.
 std::string device_name_of(const Notice& alarm, const Message& message) {
   if (details_of(alarm, message.personal).key.empty()) return "";
-  return shortened(alarm.device.empty() && message.personal ? door_name_in(*alarm.event) : alarm.device, 120);
+  return shortened(alarm.device.empty() && message.personal ? own_name_in(*alarm.event) : alarm.device, 120);
 }
 
 // For a subject, whose form mail filters rely on: "Smoke at Detector, Kitchen (ams/0x15) in Sports hall".
@@ -28,6 +28,23 @@ std::string alarm_name(const Notice& alarm, const Message& message) {
   return inert_text(alarm.subject + (where.empty() ? "" : " at " + where));
 }
 
+// "temperature_c above -15" as "Temperature above -15 °C", if the field is one of the event model's readings.
+std::string plain_title(const std::string& title) {
+  constexpr std::array<std::string_view, 3> readings[] = {{"temperature_c", "Temperature", "°C"},
+                                                          {"setpoint_c", "Setpoint", "°C"},
+                                                          {"humidity_percent", "Humidity", "%"},
+                                                          {"co2_ppm", "CO₂", "ppm"},
+                                                          {"power_w", "Power", "W"},
+                                                          {"pressure_hpa", "Pressure", "hPa"},
+                                                          {"battery_percent", "Battery", "%"},
+                                                          {"voltage_v", "Voltage", "V"},
+                                                          {"current_a", "Current", "A"}};
+  for (const auto& [field, name, unit] : readings)
+    if (title.starts_with(fmt::format("{} above ", field)) || title.starts_with(fmt::format("{} below ", field)))
+      return fmt::format("{}{} {}", name, title.substr(field.size()), unit);
+  return title;
+}
+
 // For the text: "Smoke at Detector, Kitchen in Sports hall". A key stands only for what nobody has named.
 std::string plain_alarm_name(const Notice& alarm, const Message& message) {
   const std::string key = details_of(alarm, message.personal).key, building = building_of(alarm);
@@ -38,7 +55,8 @@ std::string plain_alarm_name(const Notice& alarm, const Message& message) {
     where = key.empty() || (key == alarm.site) ? building : shortened(key, 120);
   else if (!building.empty())
     where += " in " + building;
-  return inert_text(alarm.subject + (where.empty() ? "" : " at " + where));
+  const std::string title = message.for_people ? plain_title(alarm.subject) : alarm.subject;
+  return inert_text(title + (where.empty() ? "" : " at " + where));
 }
 
 // Nothing may hide smoke, so it comes before the doors in a long message.

@@ -43,6 +43,8 @@ std::string digest_commands(const Digest& digest) {
     text +=
         "`edgelog device list --show silent` lists the silent devices. `edgelog device set` exempts one that is often "
         "quiet, and `edgelog device forget` removes one that is gone.\n";
+  if (digest.unheard.size() > Digest::names_max)
+    text += "`edgelog device list --sort seen` begins with the devices that have been quiet for longest.\n";
   if (digest.low_batteries > std::ssize(digest.battery_lines))
     text += "`edgelog device list --show battery` lists all low batteries.\n";
   if (digest.on_record > 0) text += "`edgelog losses --site SITE` and `edgelog status` list the notes.\n";
@@ -67,8 +69,9 @@ std::string digest_title(const Digest& digest, const Audience& audience) {
 
 std::string unheard_part(const Digest& digest) {
   std::vector<std::string> lines;
-  for (const Digest::Unheard& device : digest.unheard)
-    if (lines.size() < Digest::names_max) lines.push_back(device.line);
+  lines.reserve(digest.unheard.size() + 1);
+  for (const Digest::Unheard& device : digest.unheard) lines.push_back(device.line);
+  if (digest.unheard_later > 0) lines.push_back(count_text(digest.unheard_later) + " more follow in the next digests");
   return digest_part("Unused or dead, and listed only this once", std::ssize(digest.unheard), lines);
 }
 

@@ -5,18 +5,15 @@
 
 #include "common/base/hash.h"
 #include "common/json/repeats.h"
-#include "ops/devices/whole_device.h"
 #include "ops/model/format.h"
 
 namespace edgelog::ops::watch {
 namespace {
 
-// The list of devices has no word on a key before its first event, so that event must tell whose key it is.
-bool is_of_new_device(const DeviceRule& rule, const KeyOwners& owners, std::string_view key, std::string_view topic,
-                      std::span<const json::Field> fields) {
-  if (rule.is_for_doors() || key == rule.devices || owners.device_of(rule.site, key)) return false;
-  const std::size_t bytes = device_name_bytes(key.substr(rule.site.size() + 1), topic, fields);
-  return bytes == 0 || rule.site.size() + 1 + bytes > rule.devices.size();
+// A door's rule also follows the keys of its reader and its button.
+bool is_of_other_device(const DeviceRule& rule, const KeyOwners& owners, std::string_view key, std::string_view topic,
+                        std::span<const json::Field> fields) {
+  return !rule.is_for_doors() && owners.device_of(rule.site, key, topic, fields).size() > rule.devices.size();
 }
 
 }  // namespace
@@ -90,29 +87,49 @@ void Sensing::apply_changed_rules(const Retired& retired) {
   }
 }
 
+bool Sensing::read_fields(const EventView& event, std::string_view topic, const Presences& sites, RuleMatches& rules) {
+  fields_.clear();
+  reader_.clear(event.value().size(), 1);
+  if (!reader_.read(event.value(), fields_)) return false;
+  json::take_repeated(fields_);
+  // A site's name may begin with that of another.
+  std::erase_if(rules, [&](const Rules::Entry* entry) {
+    const DeviceRule& rule = entry->rule;
+    return rule.of_caretaker() && (rule.site != attribution_of(sites, event).site ||
+                                   is_of_other_device(rule, table_.rules.owners(), event.key(), topic, fields_));
+  });
+  return true;
+}
+
 void Sensing::read(const EventView& event, const Origin& read_from, const Presences& sites, Now now, const Emit& emit) {
   RuleMatches rules = table_.rules.matching(event.key(), read_from.topic);
   const bool named = may_name_an_alarm(event.value()) || may_name_an_alarm(event.key());
   // A reader or an exit button may release a door whose rule does not cover its key.
   const bool may_release = !table_.rules.all().empty() && door_key_of(event.key()) != event.key();
   if (rules.empty() && !named && !may_release) return;
-  fields_.clear();
-  reader_.clear(event.value().size(), 1);
-  if (!reader_.read(event.value(), fields_)) return;
-  json::take_repeated(fields_);
-  // A site's name may begin with that of another.
-  std::erase_if(rules, [&](const Rules::Entry* entry) {
-    const DeviceRule& rule = entry->rule;
-    return rule.of_caretaker() &&
-           (rule.site != attribution_of(sites, event).site ||
-            is_of_new_device(rule, table_.rules.owners(), event.key(), read_from.topic, fields_));
-  });
+  if (!read_fields(event, read_from.topic, sites, rules)) return;
   const Origin origin = origin_of(event, read_from, sites);
   const Sighting seen{event, origin, now, emit};
   if (named) read_names(seen, rules);
   for (const Rules::Entry* entry : rules)
     if (!is_for_entries(entry)) apply(seen, *entry);
   if (!rules.empty() || may_release) apply_entry_rules(seen, rules, sites);
+}
+
+void Sensing::try_new_limits(const EventView& event, const Origin& read_from, const Presences& sites, Now now,
+                             const Emit& emit) {
+  RuleMatches rules = table_.rules.matching(event.key(), read_from.topic);
+  const auto known = table_.by_key.find(event.key());
+  std::erase_if(rules, [&](const Rules::Entry* entry) {
+    const auto has_judged = [entry](const Detector& one) {
+      return one.rule == entry->id && one.state != Detector::State::none;
+    };
+    return !entry->rule.of_caretaker() || entry->rule.is_for_doors() ||
+           (known != table_.by_key.end() && std::ranges::any_of(known->second, has_judged));
+  });
+  if (!event.from_agent || !read_fields(event, read_from.topic, sites, rules)) return;
+  const Origin origin = origin_of(event, read_from, sites);
+  for (const Rules::Entry* entry : rules) apply({event, origin, now, emit}, *entry);
 }
 
 // Without room, a detector still raises and ends alarms, as far as one event can tell.

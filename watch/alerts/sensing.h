@@ -40,6 +40,9 @@ class Sensing {
   void apply_changed_rules(const Retired& retired);
 
   void read(const EventView& event, const Origin& read_from, const Presences& sites, Now now, const Emit& emit);
+  // Takes a device's latest event again, for the caretakers' limits that have judged no value of its key yet.
+  void try_new_limits(const EventView& event, const Origin& read_from, const Presences& sites, Now now,
+                      const Emit& emit);
   // Lets the rules' times elapse at the sites that deliver. Call it only when all events have been
   // read.
   void pass(const Presences& sites, Now now, const Emit& emit);
@@ -75,6 +78,8 @@ class Sensing {
     std::int64_t due_since_ms = unknown;  // by the steady clock
   };
 
+  // Fills `fields_`, and drops the caretakers' rules that are not for this event's device.
+  bool read_fields(const EventView& event, std::string_view topic, const Presences& sites, RuleMatches& rules);
   void read_names(const Sighting& seen, const RuleMatches& rules);
   void read_similar(const Sighting& seen, const RuleMatches& rules, const std::vector<json::Field>& fields,
                     const std::string& path);

@@ -64,8 +64,8 @@ void CopyStore::perform(const std::string& topic, const AgeCopies& op) { report(
 
 void CopyStore::perform(const std::string& topic, const DropCopies&) { report(folder(topic).drop_all()); }
 
-BatchRow CopyStore::seal(const std::string& topic, const SealRefill& op) {
-  const BatchRow row = (sealed_[op.wanted.stream] = seal_refill(op, topic, folder(topic), codec_)).row;
+BatchRow CopyStore::seal(const std::string& topic, const SealRefill& op, uplink::OriginForm form) {
+  const BatchRow row = (sealed_[op.wanted.stream] = seal_refill(op, topic, folder(topic), codec_, form)).row;
   if (row.count() > 0 && op.place.is_pending()) perform(topic, NotePlace{row.first, row.last, op.place});
   return row;
 }

@@ -20,7 +20,7 @@ class CopyStore {
   void perform(const std::string& topic, const NotePlace& op);
   void perform(const std::string& topic, const AgeCopies& op);
   void perform(const std::string& topic, const DropCopies& op);
-  BatchRow seal(const std::string& topic, const SealRefill& op);
+  BatchRow seal(const std::string& topic, const SealRefill& op, uplink::OriginForm form);
   // The bytes of the stream's latest seal(), if that batch begins at `first`.
   std::optional<Buffer> sealed(StreamId stream, EventIndex first) const;
 

@@ -50,6 +50,7 @@ LogApply::LogApply(LogStore& store)
     : store_(store),
       sql_(std::make_unique<Statements>()),
       input_tables_(store.database()),
+      origin_form_(std::filesystem::path(store.options().path).replace_extension(".text-origin")),
       sealer_(store.options().codec, store.options().metered ? LoneEvents::compressed : LoneEvents::plain),
       copies_(std::filesystem::path(store.options().path).replace_extension(".copies").string(),
               store.options().codec) {}
@@ -103,6 +104,8 @@ Result<std::unique_ptr<LogApply>> LogApply::create(LogStore& store) {
 Status LogApply::apply(const CommitWork& work, CommitDone& done) {
   work_ = &work;
   done_ = &done;
+  if (work.origin_form) origin_form_.set(*work.origin_form);
+  sealer_.set_origin_form(origin_form_.get());
   next_run_ = 0;
   fresh_.clear();
   auto status = perform_all(work);
@@ -289,7 +292,7 @@ void LogApply::on_copies(const std::string& topic, const KeepCopy& op) {
 }
 
 void LogApply::on_copies(const std::string& topic, const SealRefill& op) {
-  done_->refills.push_back(copies_.seal(topic, op));
+  done_->refills.push_back(copies_.seal(topic, op, origin_form_.get()));
 }
 
 Status LogApply::perform(const PutBatch& op) {

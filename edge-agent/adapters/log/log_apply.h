@@ -6,6 +6,7 @@
 #include <vector>
 
 #include "edge-agent/adapters/log/copy_store.h"
+#include "edge-agent/adapters/log/kept_origin_form.h"
 #include "edge-agent/adapters/log/log_input_tables.h"
 #include "edge-agent/adapters/log/log_store.h"
 #include "edge-agent/adapters/log/run_blob.h"
@@ -81,6 +82,7 @@ class LogApply {
   LogStore& store_;
   std::unique_ptr<Statements> sql_;
   InputTables input_tables_;
+  KeptOriginForm origin_form_;
   Sealer sealer_;
   CopyStore copies_;
   RunBlob blob_;

@@ -20,8 +20,9 @@ bool is_gap_of_restore(std::string_view topic, const record::RecordView& view) {
 
 class RefillEncoder {
  public:
-  RefillEncoder(const SealRefill& op, std::string_view topic, std::vector<NotePlace> later_places)
-      : op_(op), topic_(topic), choice_(op, std::move(later_places)) {
+  RefillEncoder(const SealRefill& op, std::string_view topic, uplink::OriginForm form,
+                std::vector<NotePlace> later_places)
+      : op_(op), topic_(topic), form_(form), choice_(op, std::move(later_places)) {
     builder_.reset();
   }
 
@@ -71,7 +72,7 @@ class RefillEncoder {
   }
 
   void append(const CopiedEvent& event, const record::RecordView& view) {
-    const Buffer origin = uplink::encode(uplink::OriginMark{event.origin, event.index});
+    const Buffer origin = uplink::encode(uplink::OriginMark{event.origin, event.index}, form_);
     const std::string taken = std::to_string(event.timestamp.value());
     if (builder_.empty()) headers_.insert(headers_.begin(), {uplink::header_origin, Bytes(origin)});
     if (choice_.is_late(event.index)) add_header(uplink::header_late, Bytes{});
@@ -82,6 +83,7 @@ class RefillEncoder {
 
   const SealRefill& op_;
   std::string_view topic_;
+  uplink::OriginForm form_;
   RefillChoice choice_;
   record::BatchBuilder builder_;
   record::Scratch scratch_;
@@ -90,8 +92,9 @@ class RefillEncoder {
 
 }  // namespace
 
-RefillBatch seal_refill(const SealRefill& op, std::string_view topic, const CopyFolder& copies, record::Codec codec) {
-  RefillEncoder encoder(op, topic, copies.later_places(op.wanted.first));
+RefillBatch seal_refill(const SealRefill& op, std::string_view topic, const CopyFolder& copies, record::Codec codec,
+                        uplink::OriginForm form) {
+  RefillEncoder encoder(op, topic, form, copies.later_places(op.wanted.first));
   copies.read(op.wanted.first, [&](const BatchCopy& copy) { return encoder.add(copy); });
   return encoder.finish(codec);
 }

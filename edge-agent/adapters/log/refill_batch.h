@@ -3,6 +3,7 @@
 #include <string_view>
 
 #include "common/record/compress.h"
+#include "common/uplink/origin_form.h"
 #include "edge-agent/adapters/log/copy_folder.h"
 
 namespace edgelog::agent {
@@ -12,6 +13,7 @@ struct RefillBatch {
   Buffer bytes;  // empty if the row counts no events
 };
 
-RefillBatch seal_refill(const SealRefill& op, std::string_view topic, const CopyFolder& copies, record::Codec codec);
+RefillBatch seal_refill(const SealRefill& op, std::string_view topic, const CopyFolder& copies, record::Codec codec,
+                        uplink::OriginForm form);
 
 }  // namespace edgelog::agent

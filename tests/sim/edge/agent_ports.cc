@@ -144,6 +144,7 @@ Store::Payloads AgentNode::payloads(const CommitWork& work) const {
 }
 
 void AgentNode::apply(const CommitWork& work, CommitDone* done) {
+  if (work.origin_form && !(plan_.old_first_agent && index_ == 0)) store_.origin_form = *work.origin_form;
   Store::Applied result = store_.apply(work.transaction, payloads(work));
   base_.say("{}: transaction of {} rows durable", name_, work.transaction.ops.size());
   if (!result.broken.empty()) return base_.fail("transaction: " + result.broken);

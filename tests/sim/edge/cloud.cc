@@ -48,6 +48,11 @@ void Cloud::replay_states(std::size_t gateway) {
 
 void Cloud::tell(const std::string& agent, Bytes payload) {
   if (uplink::SiteList list; uplink::decode(payload, list) && std::exchange(loses_next_list, false)) return;
+  Buffer of_old_gateway;
+  if (uplink::SiteList list; base_.now < plan_.gateways_upgraded && uplink::decode(payload, list)) {
+    list.origin_form = uplink::OriginForm::binary;
+    payload = of_old_gateway = uplink::encode(list);
+  }
   const auto link = agents_.find(agent);
   const auto at = link == agents_.end() || base_.now < deaf_until ? std::nullopt : arrival(last_down_[agent]);
   if (!at) return;

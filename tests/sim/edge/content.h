@@ -7,6 +7,7 @@
 #include <vector>
 
 #include "common/uplink/names.h"
+#include "common/uplink/origin_form.h"
 #include "edge-agent/core/rows.h"
 
 namespace edgelog::sim::edge {
@@ -45,6 +46,7 @@ struct Content {
   std::int32_t bytes = 0;
   std::uint32_t crc = 0;
   std::vector<Record> records;
+  uplink::OriginForm origin_form = uplink::OriginForm::binary;
   Sequence last() const { return first + (static_cast<std::int64_t>(records.size()) - 1); }
 };
 using ContentPtr = std::shared_ptr<const Content>;

@@ -20,8 +20,9 @@ class World {
  public:
   World(std::uint64_t seed, Trace& trace, Copies copies)
       : base_(seed, trace),
-        plan_(copies == Copies::kept ? draw_refill_plan(base_.random, base_.forger, base_.wall())
-                                     : draw_plan(base_.random, base_.forger)),
+        plan_(with_origin_forms(copies == Copies::kept ? draw_refill_plan(base_.random, base_.forger, base_.wall())
+                                                       : draw_plan(base_.random, base_.forger),
+                                seed)),
         checker_(base_, plan_),
         link_checker_(base_, plan_),
         log_(base_, plan_.rules),

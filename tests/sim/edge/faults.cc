@@ -186,4 +186,13 @@ Plan draw_refill_plan(Prng& random, Prng& forger, WallMillis start) {
   return plan;
 }
 
+Plan with_origin_forms(Plan plan, std::uint64_t seed) {
+  Prng random(seed + 1);
+  if (random.chance(1, 2))
+    plan.gateways_upgraded =
+        random.chance(1, 4) ? never : Instant{} + milliseconds(random.between(0, to_millis(plan.safety)));
+  plan.old_first_agent = random.chance(1, 4);
+  return plan;
+}
+
 }  // namespace edgelog::sim::edge

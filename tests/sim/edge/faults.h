@@ -76,9 +76,14 @@ struct Plan {
   bool only_restores = false;                   // The log refuses and expires nothing, and no site has a second life.
   std::map<std::string, WallMillis> deletions;  // that gateways tell of, all before `first_restore`
   Duration first_restore{0};
+  // Until then, the gateways are of 0.10: they read edgelog.origin only in its binary form, and ask for no other.
+  Instant gateways_upgraded{};
+  bool old_first_agent = false;  // It writes only the binary form.
 };
 Plan draw_plan(Prng& random, Prng& forger);
 // The sites keep copies, and the log is restored often and far back.
 Plan draw_refill_plan(Prng& random, Prng& forger, WallMillis start);
+// It has chance of its own, so the rest of a seed is the same with each form.
+Plan with_origin_forms(Plan plan, std::uint64_t seed);
 
 }  // namespace edgelog::sim::edge

@@ -324,8 +324,9 @@ void GatewayNode::read(const gateway::Read& effect) {
       batch.first = content.first;
       batch.record_count = static_cast<std::int32_t>(content.records.size());
       batch.fence = content.fence;
-      if (!content.fence)
-        batch.origin = uplink::OriginMark{content.records.front().origin, content.records.front().index};
+      if (!content.fence && (content.origin_form == uplink::OriginForm::binary || base_.now >= plan_.gateways_upgraded))
+        batch.origin = uplink::decode_origin(encode(
+            uplink::OriginMark{content.records.front().origin, content.records.front().index}, content.origin_form));
       result.batches.push_back(batch);
     }
     feed(std::move(result));

@@ -119,6 +119,7 @@ struct Applying {
     auto content = std::make_shared<Content>();
     content->producer = row.producer;
     content->epoch = uplink::event_epoch;
+    content->origin_form = store.origin_form;
     content->first = Sequence{0} + row.sequence;
     content->bytes = static_cast<std::int32_t>(80 + 20 * records.size());
     for (const Record& r : records) content->bytes += r.fact ? r.fact->extra_bytes : 0;

@@ -21,6 +21,7 @@ class Store {
 
   agent::Persisted read() const;
   KeptCopies copies;
+  uplink::OriginForm origin_form = uplink::OriginForm::binary;  // of the batches that it seals
 
   struct Applied {
     std::vector<std::int32_t> sealed_bytes;

@@ -2,6 +2,9 @@
 
 #include <gtest/gtest.h>
 
+#include "ops/kafka/command_rights.h"
+#include "ops/kafka/write_denials.h"
+
 namespace edgelog::ops::migrating {
 namespace {
 
@@ -38,6 +41,16 @@ TEST(Logins, TwoRolesKeepTheirOwnTopics) {
   const User user = user_with({{"u", {"reader"}, {"in"}, {}, {}, {}}, {"u", {"writer"}, {"out"}, {}, {}, {}}});
   EXPECT_EQ(recreate_user("u", user).commands, (Commands{"edgelog user add u --role reader --topics in --groups 'u*'",
                                                          "edgelog user add u --role writer --topics out"}));
+}
+
+TEST(Logins, AQueryKeepsItsTopicForCommandsAndTheOthersStayShutWithoutAWord) {
+  User user = user_with({{"u", {"streams"}, {"*"}, {"*"}, {}, {}}});
+  user.rights.insert({command_right("setpoints"), command_denial("lights"), table_versions_denial()});
+  const RecreatedUser recreated = recreate_user("u", user, {"lights", "setpoints"});
+  ASSERT_EQ(recreated.commands.size(), 1);
+  EXPECT_TRUE(recreated.commands[0].contains("--role streams --topics '*' --outputs '*,setpoints'"));
+  EXPECT_EQ(recreated.other_rights, 0);
+  EXPECT_EQ(recreate_user("u", user, {"setpoints"}).other_rights, 1);
 }
 
 TEST(Logins, RightsThatWereWrittenByHandAreCountedAndNeverWidened) {

@@ -2,6 +2,8 @@
 
 #include <gtest/gtest.h>
 
+#include "common/uplink/origin_form.h"
+
 namespace edgelog::uplink {
 namespace {
 
@@ -63,6 +65,17 @@ TEST(OriginMark, RoundTripsAndRefusesOtherSizes) {
   EXPECT_EQ(mark->index, EventIndex{77});
   EXPECT_FALSE(decode_origin(Bytes(bytes).first(15)));
   EXPECT_FALSE(decode_origin({}));
+}
+
+TEST(OriginMark, IsAlsoReadAsText) {
+  const auto bytes = encode(OriginMark{ProducerId{0x4000000012345678}, EventIndex{77}}, OriginForm::text);
+  EXPECT_EQ(as_text(bytes), "4611686018732807800:77");
+  const auto mark = decode_origin(bytes);
+  ASSERT_TRUE(mark);
+  EXPECT_EQ(mark->origin, ProducerId{0x4000000012345678});
+  EXPECT_EQ(mark->index, EventIndex{77});
+  for (const std::string_view wrong : {"5", "5:", "5:-1", "5:7x", "5,7", ":7"})
+    EXPECT_FALSE(decode_origin(as_bytes(wrong))) << wrong;
 }
 
 }  // namespace

@@ -37,6 +37,19 @@ TEST(Pieces, AreOfferedByOneByteBehindTheList) {
   EXPECT_FALSE(read.assembled);
 }
 
+TEST(OriginForm, IsAskedForBehindAllOtherPartsOfTheList) {
+  for (const std::size_t deletions : {0U, 1U})
+    for (const OriginForm form : {OriginForm::text, OriginForm::binary}) {
+      SiteList list, read;
+      list.assembled.emplace();
+      list.deletions.resize(deletions);
+      list.origin_form = form;
+      ASSERT_TRUE(decode(encode(list), read));
+      EXPECT_EQ(read.origin_form, form);
+      EXPECT_EQ(read.deletions.size(), deletions);
+    }
+}
+
 TEST(LinkFigures, TravelInAProperty) {
   Properties properties;
   add_link(properties, {2000, milliseconds(2100)});

@@ -69,6 +69,13 @@ TEST_F(PlanTest, EveryStoredTopicNeedsARuleAFilterOrAnIgnore) {
       << "a stream from before the list";
 }
 
+TEST_F(PlanTest, ABundleGetsTheIdentitiesOfAShippedMappingButAddsNone) {
+  const std::string web = "[[input]]\nname = 'web'\nmapping = 'm.toml'\n", extension = "extends = 'telegraf'\n";
+  EXPECT_EQ(refusal(web, extension + one_rule), "accepted");
+  for (const std::string& head : {extension, std::string()})
+    EXPECT_THAT(refusal(web, head + "[[identity]]\nhas = ['id']\n" + one_rule), HasSubstr("[[identity]] can change"));
+}
+
 TEST_F(PlanTest, NoBundleTouchesTheUplinkOrNamesAFile) {
   for (const char* text : {"id = 'a2'", "data = '/tmp'", "[uplink]\nhost = 'x'", "[manage]\nservers = ['x:1']"})
     EXPECT_THAT(refusal(text), HasSubstr("belongs in the site's own file")) << text;

@@ -196,6 +196,21 @@ TEST_F(Results, ARequestCoversQueriesThatLookBackAndThoseWithoutHeaders) {
   EXPECT_THAT(cells("n"), ElementsAre("2"));
 }
 
+TEST_F(Results, OpenWindowsLoseOnlyWhatWasWrittenBeforeTheRequest) {
+  write("ams", 1, {R"("person":"p1","n":1)"});
+  commit();
+  Request& request = erase("p1", hour_at(1) + 5);
+  request.results = {.back_ms = 2 * one_hour_ms, .open_from = WallMillis{hour_at(1)}};
+  request = *decode_request(request.id, encode(request));
+  erasures.back().reach.ends = {2};
+  write("rtm", 1, {R"("person":"p1","n":2)"});
+  for (const int hour : {0, 1, 2}) write("ams", hour, {fmt::format(R"("person":"p1","n":{})", 3 + hour)});
+  add_event(*table, WallMillis{hour_at(1)}, "ams/door", R"({"person":"p1","n":6})");  // No query corrects this.
+  add_event(*table, WallMillis{hour_at(2)}, "ams/door", R"({"person":"p1","n":7})");
+  commit();
+  EXPECT_THAT(cells("n"), ElementsAre("4", "5", "7"));
+}
+
 TEST_F(Results, APeriodTakesTheWindowsThatOverlapIt) {
   for (int hour = 0; hour < 5; ++hour) write("a", hour, {fmt::format(R"("person":"p1","n":{})", hour)});
   write("b", -9, {fmt::format(R"("window_end_ms":{},"person":"p1","n":8)", hour_at(1))});

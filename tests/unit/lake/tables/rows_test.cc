@@ -3,9 +3,9 @@
 #include <gmock/gmock.h>
 
 #include "common/base/prng.h"
+#include "erase/request/versions.h"
 #include "lake/parquet/writer.h"
-#include "lake/requests/exact_numbers.h"
-#include "lake/requests/versions.h"
+#include "lake/values/exact_numbers.h"
 #include "tests/unit/lake/tables/memory_bucket.h"
 
 namespace edgelog::lake {

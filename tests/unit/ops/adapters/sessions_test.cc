@@ -44,6 +44,17 @@ TEST_F(SessionsTest, ASessionThatCannotBeCheckedShowsNothingUntilItCan) {
   EXPECT_FALSE(sessions.by_token(token, second(0) + Sessions::lifetime));
 }
 
+TEST_F(SessionsTest, InAnOutageASessionSeesOnlyWhatWasKnownWhileItWasConfirmed) {
+  const std::string token = log_in();
+  log_answers = false;
+  EXPECT_TRUE(sessions.valid_at(token, second(49), second(3000)));
+  EXPECT_FALSE(sessions.valid_at(token, second(50), second(3000)));
+  EXPECT_FALSE(sessions.valid_at(token, second(49), second(0) + Sessions::lifetime));
+  EXPECT_FALSE(sessions.valid_at("another", second(49), second(3000)));
+  EXPECT_TRUE(sessions.log_out(token));
+  EXPECT_FALSE(sessions.valid_at(token, second(49), second(3000)));
+}
+
 TEST_F(SessionsTest, ARenewalSparesTheNextRequestItsCheckAndDelaysNoRefusal) {
   const std::string token = log_in();
   const Session session = *sessions.by_token(token, second(1));

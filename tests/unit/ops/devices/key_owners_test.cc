@@ -61,6 +61,18 @@ TEST_F(KeyOwnersTest, AChannelHasItsDevicesNameBeforeAndAfterItsFirstEvent) {
   EXPECT_EQ(devices(), Names{"0xa1"});
 }
 
+TEST_F(KeyOwnersTest, AFirstEventSaysWhetherItsKeyIsAChannelOrANewDevice) {
+  name("hall", "Detector");
+  const auto named = [this](const std::string& key) {
+    Event first{};
+    first.key = key;
+    first.value = R"({"smoke":true})";
+    return registry.names().text_for("ams", first, "zigbee");
+  };
+  EXPECT_EQ(named("ams/hall/smoke_alarm_1"), "Detector");
+  EXPECT_EQ(named("ams/hall/cupboard"), "");
+}
+
 TEST_F(KeyOwnersTest, AChannelThatWasNamedAsADeviceStaysOne) {
   write_row_of_0_10("sump/water_leak_wire_1");
   name("sump/water_leak_wire_1", "Boiler");

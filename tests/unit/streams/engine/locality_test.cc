@@ -26,6 +26,7 @@ TEST(Locality, GroupsOfOneTopicArePlain) {
   expect_locality(Locality::site_plainly,
                   {"SELECT * FROM t", "SELECT key, count(*) FROM t WHERE n > 1 GROUP BY key",
                    "SELECT site AS key, sum(consumption(n)) AS used FROM t GROUP BY site",
+                   "SELECT site || '/' || name AS key, count(*) FROM t JOIN r USING (key) GROUP BY 1",
                    "SELECT split_part(t.key, '/', 1) AS key, count(*) FROM t JOIN r ON r.name = n GROUP BY 1",
                    "SELECT key, lag(n) OVER w AS m FROM t WINDOW w AS (PARTITION BY key ORDER BY time_ms)"});
 }
@@ -41,20 +42,26 @@ TEST(Locality, JoinsAndSubqueriesMayKeepToOneSite) {
 }
 
 TEST(Locality, WhateverComparesSitesIsComputedWhole) {
-  expect_locality(
-      Locality::fleet,
-      {"SELECT count(*) FROM t", "SELECT key, max(n) FROM t", "SELECT key FROM t ORDER BY n LIMIT 3",
-       "SELECT device AS key, count(*) FROM t GROUP BY device", "SELECT key, max(time_ms) FROM t GROUP BY n",
-       "SELECT key, rank() OVER (ORDER BY sum(n)) AS place FROM t GROUP BY key",
-       "SELECT key, sum(n) OVER w AS m FROM t WINDOW w AS ()", "SELECT key FROM t WHERE n > (SELECT avg(n) FROM t)",
-       "SELECT key FROM t WHERE n IN (SELECT n + 1 FROM t WHERE key = key)", "SELECT a.key FROM t a JOIN t b USING (n)",
-       "SELECT a.key FROM t a, t b WHERE a.key = b.key OR a.n = b.n",
-       "SELECT a.key FROM t a, t b WHERE a.site != b.site", "SELECT a.key FROM t a, t b LEFT JOIN r ON a.key = b.key",
-       "SELECT key FROM (SELECT * FROM t ORDER BY n LIMIT 1)",
-       "WITH s AS (SELECT max(n) AS m FROM t) SELECT key FROM t, s WHERE n = m",
-       "SELECT key FROM t UNION SELECT 'all' FROM t",
-       "SELECT name AS key, count(*) FROM t JOIN r USING (key) GROUP BY name",
-       "SELECT split_part(key, '/', 2) AS key FROM t"});
+  expect_locality(Locality::fleet, {"SELECT site || n AS key, count(*) FROM t GROUP BY 1",
+                                    "SELECT n || '/' || site AS key, count(*) FROM t GROUP BY 1",
+                                    "SELECT count(*) FROM t",
+                                    "SELECT key, max(n) FROM t",
+                                    "SELECT key FROM t ORDER BY n LIMIT 3",
+                                    "SELECT device AS key, count(*) FROM t GROUP BY device",
+                                    "SELECT key, max(time_ms) FROM t GROUP BY n",
+                                    "SELECT key, rank() OVER (ORDER BY sum(n)) AS place FROM t GROUP BY key",
+                                    "SELECT key, sum(n) OVER w AS m FROM t WINDOW w AS ()",
+                                    "SELECT key FROM t WHERE n > (SELECT avg(n) FROM t)",
+                                    "SELECT key FROM t WHERE n IN (SELECT n + 1 FROM t WHERE key = key)",
+                                    "SELECT a.key FROM t a JOIN t b USING (n)",
+                                    "SELECT a.key FROM t a, t b WHERE a.key = b.key OR a.n = b.n",
+                                    "SELECT a.key FROM t a, t b WHERE a.site != b.site",
+                                    "SELECT a.key FROM t a, t b LEFT JOIN r ON a.key = b.key",
+                                    "SELECT key FROM (SELECT * FROM t ORDER BY n LIMIT 1)",
+                                    "WITH s AS (SELECT max(n) AS m FROM t) SELECT key FROM t, s WHERE n = m",
+                                    "SELECT key FROM t UNION SELECT 'all' FROM t",
+                                    "SELECT name AS key, count(*) FROM t JOIN r USING (key) GROUP BY name",
+                                    "SELECT split_part(key, '/', 2) AS key FROM t"});
 }
 
 }  // namespace

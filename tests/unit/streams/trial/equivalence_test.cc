@@ -205,7 +205,7 @@ class World {
     const Record& record = partition.records[static_cast<std::size_t>(offset)];
     Event event{partition.source, partition.number, offset,      record.timestamp,
                 record.timestamp, record.key,       record.value};
-    event.use_result_headers("first", "");
+    event.use_result_headers(query_, {.task = "first"});
     event.use_time_field(query_);
     return event;
   }

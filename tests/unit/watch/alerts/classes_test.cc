@@ -173,6 +173,41 @@ TEST_F(ClassesTest, AnUnheardDeviceIsInOneDigestForEachSilence) {
   EXPECT_EQ(titles(), Titles(3, "1 device quiet for two weeks"));
 }
 
+TEST_F(ClassesTest, UnheardDevicesThatOneDigestCannotNameAreInTheNext) {
+  Digest found;
+  for (int i = 150; i > 0; --i) found.unheard.push_back({"ams", fmt::format("ams/window-{}:", i), i});
+  for (int day = 0; day < 3; ++day) {
+    send_digests(found);
+    turn(25 * hour_ms);
+  }
+  ASSERT_EQ(titles(), (Titles{"100 devices quiet for two weeks", "50 devices quiet for two weeks"}));
+  const std::string both = listeners[0].messages[0].body + last().body;
+  for (const Digest::Unheard& device : found.unheard) EXPECT_THAT(both, testing::HasSubstr(device.line));
+}
+
+TEST_F(ClassesTest, AFaultHasItsEndAtOnceWhileItsMessageWaitsForARelapse) {
+  const auto stored_end = [this] {
+    json::Reader reader;
+    return decode_notice(reader, records.at("alert/offline/ams")).value().ended_ms;
+  };
+  const Finding offline{"offline", "ams", "", now_ms, "", "ams"};
+  findings = {offline};
+  pass(6 * minute_ms);
+  findings = {};
+  turn();
+  EXPECT_EQ(stored_end(), now_ms);
+  findings = {offline};
+  turn();
+  EXPECT_EQ(stored_end(), unknown);
+  findings = {};
+  turn();
+  const std::int64_t back_ms = now_ms;
+  restart();
+  pass(6 * minute_ms);
+  ASSERT_EQ(titles().size(), 2U);
+  EXPECT_EQ(last().news.resolved.at(0).ended_ms, back_ms);
+}
+
 TEST_F(ClassesTest, ARefillSendsWhatIsOpenAndOneMessageForWhatHasEnded) {
   more_headers["edgelog.refill"] = "1";
   publish("ams/kitchen", smoke, 9 * hour_ms);

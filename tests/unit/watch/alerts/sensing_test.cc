@@ -387,6 +387,32 @@ TEST_F(SensingTest, ACaretakersLimitAppliesBesideAnOperatorsAndOnlyInItsTopics) 
   EXPECT_FALSE(check(own));
 }
 
+TEST_F(SensingTest, ACaretakersNewLimitJudgesTheLatestValueUnlessItHasSeenANewerOne) {
+  const auto limit = [](const char* key, const char* edge, std::int64_t for_ms = 0) {
+    DeviceRule rule{key, "temperature_c", DeviceRule::Test::above, edge, {}, for_ms};
+    rule.site = "ams";
+    return rule;
+  };
+  for (const char* key : {"ams/freezer", "ams/mended", "ams/slow"}) say(key, R"({"temperature_c":-9})");
+  set(limit("ams/freezer", "-15"));
+  set(limit("ams/mended", "-15"));
+  set(limit("ams/slow", "-15", 600'000));
+  say("ams/mended", R"({"temperature_c":-20})");
+  for (const std::int64_t offset : {0, 1, 2, 0}) try_new_limits(offset);
+  turn();
+  EXPECT_EQ(titles(), std::vector{too_warm});
+  EXPECT_THAT(listed("ams/slow"), ElementsAre("temperature_c above -15 waiting"));
+
+  set(limit("ams/freezer", "-14"));
+  turn();
+  try_new_limits(0);
+  turn();
+  EXPECT_THAT(listed("ams/freezer"), ElementsAre("temperature_c above -14 on"));
+  EXPECT_EQ(open_alarms(), 1U);
+  degrees("-20");
+  EXPECT_EQ(open_alarms(), 0U);
+}
+
 TEST_F(SensingTest, ARuleThatMatchesNothingOrNoNumberSaysSo) {
   set(freezer_limit());
   set(cellar_leak());

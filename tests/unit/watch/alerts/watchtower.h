@@ -110,6 +110,8 @@ class Watchtower {
       alarms->sensing().load({.record = {.key = as_bytes(key), .value = as_bytes(value)}});
     next_ = saved_next_;
   }
+  // As when the event at this offset is the latest of a device that has just got a limit.
+  void try_new_limits(std::int64_t offset) { read(offset, {now_ms, now_ms}, &Alarms::try_new_limits); }
   // What was published so far was in the log before the first start.
   void call_events_old() { old_end_ = std::ssize(events_); }
 
@@ -159,14 +161,14 @@ class Watchtower {
     for (const Listener& listener : listeners) all.push_back(listener.audience);
     return all;
   }
-  void read(std::int64_t offset, Now now) {
+  void read(std::int64_t offset, Now now, decltype(&Alarms::add) take = &Alarms::add) {
     const Stored& stored = events_[static_cast<std::size_t>(offset)];
     record::Scratch scratch;
     auto opened = record::open_records(stored.batch, *record::parse_header(stored.batch), scratch, 1 << 20);
     EventView event{
         .offset = offset, .time_ms = stored.time_ms, .from_agent = stored.from_agent, .producer = stored.producer};
     ASSERT(opened->next(event.record));
-    alarms->add(event, {"events", stored.place, offset < old_end_}, sites, now);
+    (*alarms.*take)(event, {"events", stored.place, offset < old_end_}, sites, now);
   }
   void tell(Listener& listener, Journal& journal, Part part, bool marks) {
     News news = journal.news_for(listener.audience, part);

@@ -69,7 +69,7 @@ TEST_F(Wording, WithoutAConsoleTheCommandComesLast) {
 TEST_F(Wording, ADeviceWithoutANameGoesByItsKeyWithinTheBuilding) {
   set({"ams/freezer", "temperature_c", DeviceRule::Test::above, "-15"});
   say("ams/freezer", R"({"temperature_c":-4})");
-  EXPECT_THAT(last().body, StartsWith("Alarm: temperature_c above -15 at freezer in Sports hall\n"));
+  EXPECT_THAT(last().body, StartsWith("Alarm: Temperature above -15 °C at freezer in Sports hall\n"));
   EXPECT_THAT(last().body, testing::EndsWith("  temperature_c=-4\n"));
 }
 

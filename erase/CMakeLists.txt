@@ -1,0 +1,5 @@
+edgelog_library(erase/request HOT DEPENDS lake_values common_sasl PkgConfig::UTF8PROC)
+edgelog_library(erase/match HOT DEPENDS erase_request lake_rows)
+edgelog_library(erase/log HOT DEPENDS erase_match lake_reader)
+edgelog_library(erase/sink DEPENDS erase_log connect_port common_rdkafka)
+edgelog_library(erase/run DEPENDS erase_log cli_import streams_query)

@@ -1,0 +1,223 @@
+#include "erase/sink/sink_erasures.h"
+
+#include <fmt/core.h>
+
+#include <algorithm>
+
+#include "common/base/hash.h"
+#include "common/base/log.h"
+#include "common/io/loop.h"
+#include "erase/request/versions.h"
+#include "ops/kafka/table_writer.h"
+#include "ops/kafka/workers.h"
+
+namespace edgelog::connect {
+namespace {
+
+// The others only keep later records out.
+bool deletes_stored_rows(const lake::Request* request) {
+  return request->version == lake::everywhere_version || request->version == lake::undo_version;
+}
+
+bool spares_later_results(const lake::Request* request) { return request->results && request->results->open_from; }
+
+// A row of edgelog_offsets under a name that no topic can have. With the topic's own name it could be too long.
+Place note_place(const ops::SinkReport& report, const std::string& id) {
+  return {fmt::format("erased/{}/{:x}", id.substr(0, 64), fnv1a(report.topic)),
+          static_cast<std::int32_t>(report.partition)};
+}
+
+void add_table(const SearchedTable& table, StoredRows& rows, ops::SinkReport& report) {
+  if (table.name != report.table) report.former_tables.push_back(table.name);
+  if (report.files_step.empty()) report.files_step = rows.files_step(table.name);
+  for (const std::string& topic : table.other_topics)
+    if (!std::ranges::contains(report.other_topics, topic)) report.other_topics.push_back(topic);
+}
+
+void add_outcome(const ops::ObeyedRequest& in_table, ops::ObeyedRequest& total) {
+  total.rows += in_table.rows;
+  total.undated += in_table.undated;
+  total.shared += in_table.shared;
+  total.lacks = std::max(total.lacks, in_table.lacks);
+  total.vanished = std::max(total.vanished, in_table.vanished);
+}
+
+}  // namespace
+
+void SinkErasures::restart() {
+  requests_.doubt_offsets();
+  obeyed_.clear();
+  published_.clear();
+  if (retry_at_ == never) tried_edition_ = 0;
+}
+
+// A search may take long, so one that keeps failing is repeated ever more rarely, until there is a new request.
+void SinkErasures::obey(const RestoreRows& restore) {
+  if (io::boottime_now() < read_at_) return;
+  if (!requests_.read_on()) {
+    read_at_ = io::boottime_now() + seconds(5);
+    return;
+  }
+  if (tried_edition_ == requests_.edition() && io::boottime_now() < retry_at_) return;
+  if (std::exchange(tried_edition_, requests_.edition()) != requests_.edition()) retry_pause_ = seconds(2);
+  const Status obeyed = obey_all(restore);
+  retry_at_ = obeyed ? never : io::boottime_now() + retry_pause_;
+  if (obeyed || stop_) return;
+  LOG(warning, "{}: cannot obey a request to erase: {}; retrying in {} s", sink_.name, obeyed.error().what,
+      to_millis(retry_pause_) / 1000);
+  retry_pause_ = std::min(Duration{2 * retry_pause_.value()}, seconds(600));
+}
+
+Status SinkErasures::obey_all(const RestoreRows& restore) {
+  std::map<std::string, Task> tasks;
+  for (const Place& place : reader_.assigned())
+    tasks[place.topic].reports.push_back({sink_.name, place.topic, place.partition, sink_.target});
+  Status status = Ok{};
+  for (auto& [topic, task] : tasks) {
+    task.restore = restore;
+    task.requests = requests_.of_topic(topic);
+    std::erase_if(task.requests, std::not_fn(deletes_stored_rows));
+    if (task.requests.empty()) continue;
+    if (Status obeyed = obey_task(task); !obeyed) status = std::move(obeyed);
+  }
+  return status;
+}
+
+// Only the first line of an error is reported, since a database's details can quote a row.
+Status SinkErasures::obey_task(Task& task) {
+  const Status erased = sink_.store == nullptr ? Ok{} : obey_in_tables(task);
+  const std::string problem = erased || stop_ ? "" : erased.error().what.substr(0, erased.error().what.find('\n'));
+  for (ops::SinkReport& report : task.reports) {
+    report.is_busy = false;
+    report.problem = problem;
+    if (!erased) continue;
+    ObeyedRequests& obeyed = obeyed_in(report);
+    for (const lake::Request* request : task.requests)
+      if (!obeyed.contains(request->id)) obeyed[request->id].id = request->id;
+  }
+  const Status published = publish(task);
+  return erased ? published : erased;
+}
+
+// The failure of an erasure does not hold up an undo, nor the reverse.
+Status SinkErasures::obey_in_tables(Task& task) {
+  const std::string& topic = task.reports.front().topic;
+  const TableQuestion question{sink_.name, topic, sink_.table.empty() ? topic : sink_.table,
+                               sink_.table.empty() ? std::vector{topic} : sink_.topics};
+  for (ops::SinkReport& report : task.reports) {
+    report.table = question.present_table;
+    report.is_latest = sink_.is_latest;
+  }
+  SinkTables found = TAKE(find_tables(*sink_.store, question));
+  for (ops::SinkReport& report : task.reports) {
+    if (found.is_present_owners) report.target = ops::SinkReport::Target::owners_table;
+    for (const SearchedTable& table : found.searched) add_table(table, *sink_.store->stored_rows(), report);
+    for (const auto& [what, step] : found.copies) report.copies.push_back({what, step});
+  }
+  task.tables = std::move(found.searched);
+  // Without a note, a table that is created later would be searched at the next start, and lose later results.
+  if (task.tables.empty() && (found.is_present_owners || std::ranges::none_of(task.requests, spares_later_results)))
+    return Ok{};
+  task.notes = TAKE(sink_.store->offsets());
+  const Status erased = erase(task, false);
+  const Status undone = erase(task, true);
+  return erased ? undone : erased;
+}
+
+// What the notes say of the others goes to `obeyed_`.
+std::vector<lake::Request> SinkErasures::take_due(const Task& task, bool undoes) {
+  const auto is_obeyed = [&](const ops::SinkReport& report, const std::string& id) {
+    ObeyedRequests& obeyed = obeyed_in(report);
+    if (obeyed.contains(id)) return true;
+    const auto noted = task.notes.find(note_place(report, id));
+    if (noted == task.notes.end() || noted->second.next == 0) return false;
+    (obeyed[id] = ops::decode_obeyed_request(noted->second.last_record)).id = id;
+    return true;
+  };
+  std::vector<lake::Request> due;
+  for (const lake::Request* request : task.requests)
+    if ((request->version == lake::undo_version) == undoes &&
+        !std::ranges::all_of(task.reports, [&](const auto& report) { return is_obeyed(report, request->id); }))
+      due.push_back(*request);
+  return due;
+}
+
+TableErasure SinkErasures::erasure_in(const SearchedTable& table, bool is_present,
+                                      const std::vector<lake::Request>& due, bool undoes) const {
+  const auto has = [&](const char* name) {
+    return std::ranges::contains(table.description.columns, name, &Column::name);
+  };
+  const bool is_corrected = is_present && has(window_column) && (sink_.is_latest || has(query_column));
+  TableErasure erasure{table, due, {}, {sink_.is_wrapped, is_corrected}};
+  if (undoes) return erasure;
+  for (const std::string& topic : table.other_topics) {
+    std::vector<lake::Request>& requests = erasure.of_other_topics.emplace_back();
+    for (const lake::Request* request : requests_.of_topic(topic))
+      if (request->version == lake::everywhere_version) requests.push_back(*request);
+  }
+  return erasure;
+}
+
+Status SinkErasures::erase(Task& task, bool undoes) {
+  const std::vector<lake::Request> due = take_due(task, undoes);
+  if (due.empty()) return Ok{};
+  std::vector<ops::ObeyedRequest> obeyed;
+  for (const lake::Request& request : due) obeyed.push_back({request.id});
+  bool has_searched = false;
+  for (const SearchedTable& table : task.tables) {
+    const bool is_present = table.name == task.reports.front().table;
+    const bool restores = undoes && sink_.is_latest && is_present;
+    // A table of latest rows has never taken imported history, except replayed events, which it marks.
+    if (restores && !std::ranges::contains(table.description.columns, import_column, &Column::name)) continue;
+    TableEraser eraser(*sink_.store, erasure_in(table, is_present, due, undoes), [this] { return !stop_; });
+    has_searched |= eraser.has_work();
+    for (ops::SinkReport& report : task.reports) report.is_busy = has_searched;
+    if (eraser.has_work()) static_cast<void>(publish(task));  // The rows must go even if nobody can be told.
+    const auto in_table = TAKE(eraser.run());
+    for (std::size_t i = 0; i < due.size(); ++i) add_outcome(in_table[i], obeyed[i]);
+    if (restores) TRY(task.restore(task.reports.front().topic));
+  }
+  return note(task, obeyed, has_searched || task.tables.empty());
+}
+
+// One partition has the count of rows, so that their sum is right.
+Status SinkErasures::note(Task& task, const std::vector<ops::ObeyedRequest>& obeyed, bool is_stored) {
+  std::vector<Advance> notes;
+  for (ops::ObeyedRequest request : obeyed) {
+    if (request.rows > 0)
+      LOG(info, "{}: erased {} rows of {} for the request {}", sink_.name, request.rows, task.reports.front().topic,
+          request.id);
+    for (const ops::SinkReport& report : task.reports) {
+      const Place place = note_place(report, request.id);
+      obeyed_in(report)[request.id] = request;
+      if (task.notes[place].next == 0) notes.push_back({place, 0, 1, ops::encode(request)});
+      request.rows = 0;
+    }
+  }
+  if (!is_stored) return Ok{};
+  for (const Advance& each : notes) TRY(sink_.store->begin_at(each.place, 0));
+  const Outcome outcome = sink_.store->write({"", {}, "", {}, {}, notes});
+  return outcome.write_status == WriteStatus::written ? Status(Ok{}) : Error{Code::io, outcome.reason};
+}
+
+Status SinkErasures::publish(const Task& task) {
+  std::map<std::string, std::string> changed;
+  for (ops::SinkReport report : task.reports) {
+    const ObeyedRequests& obeyed = obeyed_in(report);
+    const std::size_t cut = task.requests.size() - std::min(task.requests.size(), ops::reported_requests_max);
+    if (cut > 0 && obeyed.size() == task.requests.size()) report.earlier_ms = task.requests[cut]->made.value();
+    for (const lake::Request* request : std::span(task.requests).subspan(cut))
+      if (const auto found = obeyed.find(request->id); found != obeyed.end()) report.obeyed.push_back(found->second);
+    if (std::string value = encode(report); published_[key_of(report)] != value)
+      changed[key_of(report)] = std::move(value);
+  }
+  if (changed.empty()) return Ok{};
+  TRY(ops::ensure_workers_topic(cluster_));
+  ops::TableWriter writer(cluster_, ops::workers_topic);
+  for (const auto& [key, value] : changed) writer.put(key, value);
+  TRY(writer.flush());
+  for (auto& [key, value] : changed) published_[key] = std::move(value);
+  return Ok{};
+}
+
+}  // namespace edgelog::connect
