@@ -42,15 +42,15 @@ class MqttClientTest : public ::testing::Test {
   }
   // Runs the loop until stop(); a test that hangs fails by this alarm.
   // A busy emulator needs minutes for 10,000 messages.
-  void run() {
+  void run(Duration limit = seconds(600)) {
     bool late = false;
     Alarm guard(loop_, [&] {
       late = true;
       loop_.stop();
     });
-    guard.wake_at(boottime_now() + seconds(600));
+    guard.wake_at(boottime_now() + limit);
     loop_.run();
-    ASSERT_FALSE(late) << "the test has not ended in ten minutes";
+    ASSERT_FALSE(late) << "the test has not ended";
   }
   Loop loop_;
 };
@@ -161,8 +161,8 @@ TEST_F(PahoClientTest, PahosThreadsOutliveOurLastClient) {
   EXPECT_EQ(threads(), before);
 }
 
-// EDGELOG_RECONNECTS=10000 makes a longer run. Under a sanitizer, whose heap mallinfo2() does not see, its own check of
-// leaks stands in.
+// EDGELOG_RECONNECTS=100000 takes half an hour. Under a sanitizer, whose heap mallinfo2() does not see, its own check
+// of leaks stands in.
 TEST_F(PahoClientTest, ReconnectingThroughTheRelayDoesNotGrow) {
   const char* const given = std::getenv("EDGELOG_RECONNECTS");
   const std::int64_t warm_up = 300, counted = given ? std::stol(given) : 1000;
@@ -183,7 +183,7 @@ TEST_F(PahoClientTest, ReconnectingThroughTheRelayDoesNotGrow) {
     clients[i] = std::make_unique<MqttClient>(loop_, options, handlers);
     clients[i]->start();
   }
-  run();
+  run(seconds(600 + counted / 10));
   RecordProperty("growth_bytes", std::to_string(after - before));
   EXPECT_LT(after - before, 200'000);  // The leak had 400 bytes a session; clients in mid-handshake make it vary.
 }
