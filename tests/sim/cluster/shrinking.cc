@@ -11,9 +11,9 @@ bool World::has_voters(std::size_t count) {
   for (const auto& node : nodes_) {
     if (!node->running()) return false;
     const auto* const metadata = node->shard().store().find({edgelog::broker::metadata_topic_id, PartitionIndex{0}});
-    if (metadata->epochs().empty() || metadata->epochs().back().voters.size() != count) return false;
-    const std::vector<NodeId>& members = metadata->epochs().back().voters;
-    const bool member = std::ranges::count(members, node->id()) > 0;
+    const auto epochs = metadata->epochs();
+    if (epochs.empty() || epochs.back().voters.size() != count) return false;
+    const bool member = std::ranges::contains(epochs.back().voters, node->id());
     if (!member && node->shard().store().all().size() > 1) return false;
   }
   return true;

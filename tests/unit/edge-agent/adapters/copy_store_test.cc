@@ -46,7 +46,8 @@ class CopyStoreTest : public testing::Test {
     op.wanted.last = EventIndex{999};
     op.bytes_max = bytes_max;
     Ranges batches;
-    for (BatchRow row = store->seal(topic, op); row.count() > 0; row = store->seal(topic, op)) {
+    for (BatchRow row = store->seal(topic, op, uplink::OriginForm::text); row.count() > 0;
+         row = store->seal(topic, op, uplink::OriginForm::text)) {
       batches.emplace_back(row.first.value(), row.last.value());
       op.wanted.first = row.last + 1;
     }
@@ -101,7 +102,7 @@ TEST_F(CopyStoreTest, ASealedBatchMayHaveLandedAlthoughTheAgentEndsBeforeItsAnsw
   SealRefill first;
   first.bytes_max = 1 << 20;
   first.place = {LogPlace::Kind::unknown, LeaderEpoch{2000}, Offset{25}, Offset{20}};
-  ASSERT_EQ(store->seal("doors", first).count(), 1);
+  ASSERT_EQ(store->seal("doors", first, uplink::OriginForm::text).count(), 1);
   restart(1000);
   EXPECT_EQ(refill("doors", 1 << 20, Offset{20}), (Ranges{{0, 1}}));
   EXPECT_EQ(refill("doors", 1 << 20, Offset{21}), (Ranges{{1, 1}}));
