@@ -10,7 +10,6 @@ if(benchmark_FOUND)
   edgelog_compile(store_bench optimised store_bench.cc)
   add_dependencies(benchmarks store_bench)
   target_link_libraries(store_bench PRIVATE edgelog_flags tests_support common_io benchmark::benchmark)
-  target_compile_options(store_bench PRIVATE $<$<CXX_COMPILER_ID:Clang>:-Wno-c2y-extensions>)  # BENCHMARK uses __COUNTER__.
   set_target_properties(store_bench PROPERTIES RUNTIME_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR}/bin)
 endif()
 add_executable(edgelog-agents EXCLUDE_FROM_ALL)

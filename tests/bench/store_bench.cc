@@ -13,6 +13,10 @@
 #include "common/io/posix_disk.h"
 #include "tests/support/batches.h"
 
+#ifdef __clang__
+#pragma clang diagnostic ignored "-Wc2y-extensions"  // BENCHMARK uses __COUNTER__.
+#endif
+
 namespace {
 
 using namespace edgelog;
