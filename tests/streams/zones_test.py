@@ -87,7 +87,7 @@ class Zones(live.TestCase):
         self.declare_days(10)
         self.label('tyo')
         instance.start()
-        eventually(lambda: 'nyc keeps the windows of America/New_York' in instance.json('/queries/days')['reason'])
+        eventually(lambda: 'nyc keeps the windows of America/New_York' in instance.json('/queries/days').get('reason', ''))
         done = self.call('edgelog', 'recompute', 'days', '--from', 'start', '--yes', '--brokers', stage.brokers)
         self.assertEqual(done.returncode, 0, done.stdout + done.stderr)
         self.send(['nyc', 'tyo'], AUTUMN[::7])
