@@ -203,8 +203,17 @@ class Pipeline:
         places: list[str | Path] = [self.folder, '--root', self.directory, '--sites', self.directory / 'sites.csv']
         return [self.bin / 'edgelog', 'apply', *places, *self.login('admin')]
 
+    def check_bundles(self) -> None:
+        """The sites' table of apply() names no bundle. A plan reads them all, before it fails to find a log."""
+        nowhere = '--brokers', f'127.0.0.1:{self.base_port + UNUSED_PORT}', '--timeout', '1ms'
+        command: list[str | Path] = [self.bin / 'edgelog', 'plan', self.folder, '--root', self.directory, *nowhere]
+        done = subprocess.run(command, capture_output=True, text=True, check=False)
+        if done.returncode == EXIT_WRONG_FOLDER:
+            raise Trouble(f'--pipeline: {done.stderr.strip()}')
+
     def apply(self, seconds: float) -> None:
         """A job that fails is no reason to stop: its database may come later, and supervise() reports on it."""
+        self.check_bundles()
         self.write_sites()
         flags = ['--wait', f'{seconds:.0f}s', '--timeout', '30s', *([] if os.isatty(0) else ['--yes'])]
         if subprocess.run([*self.apply_command(), *flags], stdout=2, check=False).returncode == EXIT_WRONG_FOLDER:

@@ -1,5 +1,6 @@
 """What `./run up --pipeline` must know of a folder before its programs start. They explain a file that is wrong."""
 
+import codecs
 import csv
 import json
 import re
@@ -11,9 +12,14 @@ from typing import Any
 from procs import Trouble
 
 
+def text_in(path: Path) -> str:
+    is_utf16 = path.read_bytes().startswith((codecs.BOM_UTF16_LE, codecs.BOM_UTF16_BE))
+    return path.read_text(encoding='utf-16' if is_utf16 else 'utf-8-sig', errors='replace')
+
+
 def settings_in(path: Path) -> dict[str, Any]:
     try:
-        return tomllib.loads(path.read_text(encoding='utf-8-sig'))
+        return tomllib.loads(text_in(path))
     except (OSError, ValueError):
         return {}
 
@@ -27,6 +33,8 @@ def tables_in(value: object) -> list[dict[str, Any]]:
 def check(folder: Path) -> None:
     if not folder.is_dir():
         raise Trouble(f'--pipeline: there is no folder {folder}; examples/pipeline is one to copy')
+    if (folder / 'fleet/sites.csv').exists() and not sites_of(folder):
+        raise Trouble(f'{folder}/fleet/sites.csv: expected a header with the columns agent and bundle, and a row for each site')
 
 
 def connectors_of(folder: Path) -> list[dict[str, Any]]:
@@ -56,15 +64,26 @@ def plain_cell(cell: str) -> str:
     return re.sub(r"^'(?=[-+=@])", '', cell.strip())
 
 
+def rows_from_header(lines: list[str]) -> list[list[str]]:
+    """A spreadsheet may put a title or a line such as sep=; above the header."""
+    for number, line in enumerate(lines):
+        delimiter = max(',;\t|', key=line.count)
+        cells = next(csv.reader([line], delimiter=delimiter, skipinitialspace=True))
+        if {'agent', 'bundle'} <= {cell.strip().lower() for cell in cells}:
+            return list(csv.reader(lines[number:], delimiter=delimiter, skipinitialspace=True))
+    return [[]]
+
+
 def sites_of(folder: Path) -> dict[str, dict[str, str]]:
     """The cells of fleet/sites.csv, by agent."""
     try:
-        lines = (folder / 'fleet/sites.csv').read_text(encoding='utf-8-sig', errors='replace').splitlines()
-        header, *rows = csv.reader(lines, delimiter=max(',;\t', key=lines[0].count))
-    except (OSError, IndexError, csv.Error):
+        header, *rows = rows_from_header(text_in(folder / 'fleet/sites.csv').splitlines())
+    except (OSError, csv.Error):
         return {}
     sites = [
-        {name.strip().lower(): plain_cell(cell) for name, cell in zip(header, row, strict=False) if cell.strip()} for row in rows
+        {name.strip().lower(): plain_cell(cell) for name, cell in zip(header, row, strict=False) if cell.strip()}
+        for row in rows
+        if row != header
     ]
     return {site.pop('agent'): site for site in sites if 'agent' in site}
 

@@ -8,13 +8,9 @@
 
 #include "cli/pipeline/layout.h"
 #include "cli/pipeline/programs.h"
+#include "cli/pipeline/selects.h"
 #include "common/io/files.h"
-#include "common/json/object.h"
 #include "common/text/lines.h"
-#include "common/text/strings.h"
-#include "ops/model/building.h"
-#include "streams/query/calendars.h"
-#include "streams/query/site_clocks.h"
 
 namespace edgelog::ops::applying {
 namespace {
@@ -107,28 +103,14 @@ Status add_connectors(const std::vector<std::string>& paths, Folder& folder) {
   return Ok{};
 }
 
-Result<std::string> ask_worker(const Folder& folder, const std::vector<std::string>& command) {
-  auto ended = TAKE(run_program(command, ""));
-  if (ended.code != 0) return wrong_folder(folder.path + ": correct the mistake above; nothing was changed");
-  return std::move(ended.output);
-}
-
-Status read_select_facts(Folder& folder) {
-  const auto printed = TAKE(ask_worker(folder, {"edgelog-streams", "chain", folder.path + "/queries"}));
-  for (const auto& [name, query] : folder.jobs.queries) folder.selects.try_emplace(name);
-  for (const std::string& line : text::split(printed, '\n'))
-    if (const auto facts = json::Object::parse(line))
-      folder.selects[facts->text("query")] = {facts->is_true("uses_previous"), facts->is_true("keeps_to_sites"),
-                                              facts->text("refusal_if_new")};
-  return Ok{};
-}
-
 // Only the workers' programs know all of SQL and of the connectors' keys.
 Status check_with_workers(const Layout& layout, const std::string& connections, Folder& folder) {
-  if (!folder.jobs.queries.empty()) TRY(read_select_facts(folder));
-  if (!folder.definition.files.contains(pipeline::connect_file)) return Ok{};
-  for (const std::string& path : layout.connectors)
-    TRY(ask_worker(folder, {"edgelog-connect", "check", fmt::format("{}/{}", folder.path, path), connections}));
+  folder.selects = TAKE(read_select_facts(folder, labels_in(folder)));
+  for (const std::string& within : layout.connectors) {
+    const std::string path = fmt::format("{}/{}", folder.path, within);
+    const auto content = TAKE(read_settings_text(path));
+    if (!content.empty()) TRY(ask_worker(folder.path, {"edgelog-connect", "check", path, connections}, ""));
+  }
   return Ok{};
 }
 
@@ -176,28 +158,8 @@ bool Jobs::reads(const std::string& topic) const {
   return std::ranges::any_of(connectors, is_sink) || std::ranges::any_of(queries, is_reader);
 }
 
-// A query that reads another one's days takes their zone, if they have only one.
-Status check_zone(const Folder& folder, const streams::Query& query, const std::set<std::string>& zones) {
-  const auto follows_sites = [&](const streams::Query& each) {
-    return each.lacks_zone() && folder.selects.at(each.name).keeps_to_sites;
-  };
-  const auto gives_days = [&](const auto& entry) {
-    const streams::Query& writer = entry.second;
-    return query.has_days() && writer.has_days() && !follows_sites(writer) &&
-           std::ranges::contains(query.topics(), writer.to);
-  };
-  if (!query.lacks_zone() || follows_sites(query) || zones.size() < 2 ||
-      std::ranges::any_of(folder.jobs.queries, gives_days))
-    return Ok{};
-  return wrong_folder(streams::lacks_common_zone(query, zones).what);
-}
-
 std::string text_of(const pipeline::ConnectorText& connector) {
   return fmt::format("{}connection = \"{}\"\n", connector.settings, connector.connection);
-}
-
-void add_zone(const fleet::Labels& labels, std::set<std::string>& zones) {
-  if (const std::string zone = zone_of(labels); !zone.empty()) zones.insert(zone == "Etc/UTC" ? "UTC" : zone);
 }
 
 Result<Jobs> read_jobs(const pipeline::Files& files) {
@@ -219,7 +181,7 @@ Result<Jobs> read_jobs(const pipeline::Files& files) {
 Result<Folder> read_folder(const FolderOptions& options, const Hooks& hooks) {
   Folder folder{options.path};
   while (folder.path.size() > 1 && folder.path.ends_with('/')) folder.path.pop_back();
-  const auto layout = TAKE(read_layout(folder.path));
+  const auto layout = TAKE(read_layout(folder.path, options.sites));
   pipeline::Files origins;
   for (const std::string& path : layout.queries) TRY(add_query(path, origins, folder));
   TRY(add_connectors(layout.connectors, folder));
@@ -229,6 +191,7 @@ Result<Folder> read_folder(const FolderOptions& options, const Hooks& hooks) {
   for (const auto& [name, entry] : folder.topics) folder.definition.topics.insert(name);
   TRY(check_definition_fits(folder));
   TRY(read_fleet(options, folder));
+  TRY(check_zone_labels(folder));
   TRY(check_with_workers(layout, options.connections, folder));
   return folder;
 }

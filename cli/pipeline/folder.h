@@ -44,7 +44,7 @@ struct Jobs {
 
 // What `edgelog-streams` has found in a query's SELECT.
 struct SelectFacts {
-  bool uses_previous = false, keeps_to_sites = false;
+  bool uses_previous = false;
   std::string refusal_if_new;  // Empty: a worker would start it.
 };
 
@@ -52,7 +52,7 @@ struct Folder {
   std::string path;
   pipeline::Definition definition = {};  // without serial, author and what earlier versions had
   Jobs jobs = {};
-  std::map<std::string, SelectFacts> selects = {};  // of each query
+  std::map<std::string, SelectFacts> selects = {};  // of each query, with the folder's own sites
   std::map<std::string, TopicEntry> topics = {};
   Logins logins = {};
   std::vector<DeviceRule> rules = {};
@@ -76,10 +76,6 @@ Status read_rules(const std::string& text, const std::string& path, Folder& fold
 
 // Its settings and its connection, as TOML.
 std::string text_of(const pipeline::ConnectorText& connector);
-// Fails if a worker would find no time zone for a new query of the folder. `zones` are those of the sites.
-Status check_zone(const Folder& folder, const streams::Query& query, const std::set<std::string>& zones);
-// Adds the time zone of a site with these labels, if it has one.
-void add_zone(const fleet::Labels& labels, std::set<std::string>& zones);
 
 // Setup makes these for its programs.
 bool is_login_of_setup(std::string_view name);

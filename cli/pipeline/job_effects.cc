@@ -3,6 +3,7 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <utility>
 
 #include "ops/kafka/reader.h"
 #include "ops/kafka/topics.h"
@@ -69,8 +70,55 @@ void warn_of_other_connection(const JobHistory& history, const JobFlow& job, con
                                     route.from, theirs.connection, route.connection));
 }
 
+// The topic, and the topics and tables from which these jobs derive its records.
+std::set<std::string> origins_of(const std::string& topic, const JobFlows& jobs) {
+  std::set<std::string> origins{topic};
+  for (std::size_t known = 0; std::exchange(known, origins.size()) != origins.size();)
+    for (const JobFlow& job : jobs)
+      for (const Route& route : job.routes)
+        if (route.connection.empty() && origins.contains(route.to))
+          origins.insert(job.query ? route.from : job.copied_table);
+  return origins;
+}
+
+bool writes_topic(const JobFlow& job, const std::string& topic) {
+  return !job.routes.empty() && job.routes.front().connection.empty() && job.routes.front().to == topic;
+}
+
+// Whether a query writes the new topic, and begins where the records of the old one end.
+bool continues_topic(const JobHistory& history, const std::string& old_topic, const std::string& topic) {
+  return std::ranges::any_of(history.after, [&](const JobFlow& job) {
+    if (!job.query || !writes_topic(job, topic)) return false;
+    const JobFlow* const old = find_flow(history.past, job.title);
+    return old == nullptr ? job.query->start_latest || job.query->start != streams::no_time
+                          : writes_topic(*old, old_topic);
+  });
+}
+
+// As when a query gets a new name and a new topic, and its sink follows it.
+bool replaces_route(const JobHistory& history, const JobFlow& old, const Route& theirs, const Route& route) {
+  if (theirs.connection != route.connection || theirs.from == route.from ||
+      (theirs.to != route.to && !history.webhooks.contains(route.connection)) ||
+      has_route(find_flow(history.after, old.title), theirs) || continues_topic(history, theirs.from, route.from))
+    return false;
+  const std::set<std::string> origins = origins_of(route.from, history.after);
+  return std::ranges::any_of(origins_of(theirs.from, history.past),
+                             [&](const std::string& origin) { return origins.contains(origin); });
+}
+
+void warn_of_same_origin(const JobHistory& history, const Route& route, Change& change) {
+  for (const JobFlow& old : history.past)
+    for (const Route& theirs : old.routes)
+      if (replaces_route(history, old, theirs, route))
+        return change.add_loss(fmt::format(
+            "can write the same events twice, since {} is derived from what the {} has written to the same place from "
+            "{}; choose a new `table` or connection, or a later `start` for a new query",
+            route.from, old.title, theirs.from));
+}
+
 void add_effects_of_sink_route(const JobHistory& history, const JobFlow& job, const Route& route, Change& change) {
   warn_of_other_connection(history, job, route, change);
+  warn_of_same_origin(history, route, change);
   const auto has_read_it = [&](const JobFlow& old) {
     return old.title == job.title && std::ranges::any_of(old.routes, [&](const Route& theirs) {
              return theirs.from == route.from && theirs.connection == route.connection && theirs.to != route.to;
@@ -155,6 +203,19 @@ bool fails_everywhere(const Workers& workers, const std::string& query) {
   return fails;
 }
 
+// Only a worker knows what a connection names.
+std::set<std::string> webhooks_of(const Jobs& jobs, const Workers& workers) {
+  std::set<std::string> connections;
+  for (const Worker& worker : workers.reachable) {
+    const auto running = jobs_by_title(worker);
+    for (const pipeline::ConnectorText& connector : jobs.connectors)
+      if (const auto job = running.find(connector.title());
+          connector.kind == "sink" && job != running.end() && job->second->output.starts_with("http"))
+        connections.insert(connector.connection);
+  }
+  return connections;
+}
+
 void remember_former_jobs(const Cluster& cluster, const JobHistory& history, Plan& plan) {
   constexpr std::size_t former_bytes_max = 30'000;  // They must fit beside the largest folder.
   std::vector<pipeline::JobFile>& files = plan.definition.memory.former_jobs;
@@ -178,7 +239,7 @@ Change* change_of_job(Plan& plan, const std::string& title) {
 }
 
 JobHistory history_of(const Jobs& after, const Jobs& before, const pipeline::Memory& memory, const Workers& workers) {
-  JobHistory history{flows_of(after), flows_of(before), flows_of(memory.former_jobs)};
+  JobHistory history{flows_of(after), flows_of(before), flows_of(memory.former_jobs), webhooks_of(before, workers)};
   for (JobFlow& job : history.before) job.is_stuck = job.query && fails_everywhere(workers, job.query->name);
   history.past.insert(history.past.begin(), history.before.begin(), history.before.end());
   return history;

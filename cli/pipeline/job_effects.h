@@ -2,20 +2,21 @@
 // What a change of the jobs does to the data: who would write it twice, who would get no more, and what is dropped.
 #include "cli/pipeline/job_flow.h"
 #include "cli/pipeline/plan.h"
+#include "cli/pipeline/selects.h"
 
 namespace edgelog::ops::applying {
 
 struct JobHistory {
-  JobFlows after;   // of the folder
-  JobFlows before;  // They run now.
-  JobFlows past;    // those of `before`, and then the former jobs that the last version remembers
+  JobFlows after;                  // of the folder
+  JobFlows before;                 // They run now.
+  JobFlows past;                   // those of `before`, and then the former jobs that the last version remembers
+  std::set<std::string> webhooks;  // the connections of `before` that take all topics at one address
 };
 JobHistory history_of(const Jobs& after, const Jobs& before, const pipeline::Memory& memory, const Workers& workers);
 
 // Both need the changes of the jobs in the plan. They add losses to those, or obstacles.
 // For edits after which a worker would refuse a query, or let it wait without end.
-Status check_queries(const Planning& planning, const JobHistory& history, const std::set<std::string>& zones,
-                     Plan& plan);
+Status check_queries(const Planning& planning, const JobHistory& history, const LabelsBySite& sites, Plan& plan);
 // For all that the workers would do without complaint. It also notes the former jobs in the plan's definition.
 Status add_job_effects(const Planning& planning, const JobHistory& history, Plan& plan);
 

@@ -6,7 +6,9 @@
 #include <array>
 #include <filesystem>
 
+#include "common/config/table.h"
 #include "common/text/strings.h"
+#include "ops/pipeline/connectors.h"
 
 namespace edgelog::ops::applying {
 namespace {
@@ -67,12 +69,30 @@ bool looks_like_settings(const Path& path) {
   return name.contains(".toml") || is_among(extensions, Path(name).extension().string());
 }
 
+// Whatever its name and place, it has the keys of a query, a rule or a connector.
+bool has_keys_of_a_part(const Path& path) {
+  constexpr std::array extensions{"", ".toml", ".txt", ".conf", ".ini", ".cfg"};
+  constexpr std::uintmax_t bytes_max = 1 << 20;
+  std::error_code error;
+  if (!is_among(extensions, text::lower_case(path.extension().string())) ||
+      !std::filesystem::is_regular_file(std::filesystem::symlink_status(path, error)) ||
+      std::filesystem::file_size(path, error) > bytes_max)
+    return false;
+  const auto document = config::Document::from_file(path);
+  if (!document) return false;
+  const config::Table root = document->root();
+  const auto names_connection = [](const pipeline::ConnectorText& connector) { return !connector.connection.empty(); };
+  return (root.has("sql") && root.has("from")) ||
+         std::ranges::any_of(root.tables("rule"), [](const config::Table& rule) { return rule.has("devices"); }) ||
+         std::ranges::any_of(pipeline::connectors_in(*document), names_connection);
+}
+
 Status add_settings_below(const Path& root, const std::string& part, std::vector<std::string>& paths) {
   const auto found = TAKE(list_part(root / part));
   for (const Path& path : found) {
     if (path.extension() == ".toml")
       paths.push_back(path.lexically_relative(root));
-    else if (looks_like_settings(path) || path.extension() == ".sql")
+    else if (looks_like_settings(path) || path.extension() == ".sql" || has_keys_of_a_part(path))
       return misplaced(path, "a file whose name ends in .toml");
   }
   return Ok{};
@@ -93,22 +113,46 @@ bool lies_in_folder_like_a_part(const Path& path) {
          (folder == "fleet" && path.filename() == "sites.csv");
 }
 
+constexpr std::string_view expected_layout =
+    "connect.toml, topics.toml, rules.toml, logins.toml and devices.csv at the top of the folder, sites.csv in "
+    "fleet/, and further queries, connectors and rules below queries/, connect/ and rules/";
+
 // The repository may hold other things, such as a service's code, and whatever those keep deeper down is theirs.
 Status check_other_entry(const Path& entry) {
   constexpr int levels = 3;
-  constexpr std::string_view expected =
-      "connect.toml, topics.toml, rules.toml, logins.toml and devices.csv at the top of the folder, and further "
-      "files below queries/, connect/, rules/ or fleet/";
   if (entry.filename() == "pyproject.toml" || entry.filename() == "tests") return Ok{};
-  if (text::lower_case(entry.extension().string()) == ".toml" || looks_like_part_file(entry))
-    return misplaced(entry, expected);
+  if (text::lower_case(entry.extension().string()) == ".toml" || looks_like_part_file(entry) ||
+      has_keys_of_a_part(entry))
+    return misplaced(entry, expected_layout);
   std::vector<Path> found;
   if (std::error_code ignored; std::filesystem::is_directory(std::filesystem::symlink_status(entry, ignored)))
     std::ignore = list_below(entry, levels, found);  // What this user cannot read is no part.
   for (const Path& path : found)
-    if (lies_in_folder_like_a_part(path) ||
+    if (lies_in_folder_like_a_part(path) || has_keys_of_a_part(path) ||
         (path.extension() == ".toml" && is_among(part_files, path.filename().string())))
-      return misplaced(path, expected);
+      return misplaced(path, expected_layout);
+  return Ok{};
+}
+
+Status check_fleet(const Path& fleet) {
+  const auto found = TAKE(list_part(fleet));
+  for (const Path& path : found)
+    if (has_keys_of_a_part(path) || path == fleet / "devices.csv") return misplaced(path, expected_layout);
+  return Ok{};
+}
+
+// A workbook may lie beside the CSV file that is made from it, but not in its place.
+Status check_sheets(const Path& root, const std::string& sites, const std::vector<Path>& entries) {
+  constexpr std::array extensions{".csv", ".tsv", ".xlsx", ".xls", ".ods", ".numbers"};
+  std::error_code ignored;
+  const bool has_devices = std::filesystem::exists(root / "devices.csv", ignored),
+             has_sites = !sites.empty() || std::filesystem::exists(root / "fleet", ignored);
+  for (const Path& entry : entries) {
+    const Path name = text::lower_case(entry.filename().string());
+    if (is_among(extensions, name.extension().string()) &&
+        ((name.stem() == "devices" && !has_devices) || (name.stem() == "sites" && !has_sites)))
+      return misplaced(entry, expected_layout);
+  }
   return Ok{};
 }
 
@@ -117,7 +161,7 @@ Status add_part(const Path& root, const std::string& name, Layout& layout) {
   if (name == "queries") return add_settings_below(root, name, layout.queries);
   if (name == "connect") return add_settings_below(root, name, layout.connectors);
   if (name == "rules") return add_settings_below(root, name, layout.rules);
-  if (name == "fleet") TRY(list_part(root / name));
+  if (name == "fleet") return check_fleet(root / name);
   if (name == "connect.toml") layout.connectors.insert(layout.connectors.begin(), name);
   if (name == "rules.toml") layout.rules.insert(layout.rules.begin(), name);
   return Ok{};
@@ -135,16 +179,18 @@ bool looks_like_file_of_case(const Path& within) {
   const std::string path = text::lower_case(within.string());
   if (within.has_parent_path() && !path.contains(".json") && !path.contains(".txt") && !path.contains(".csv"))
     return false;
+  if (within.filename() == "messages.txt") return true;  // of a case within this one
   constexpr std::array beginnings{"message", "test.t", "given", "expect"};
   return std::ranges::any_of(beginnings, [&](std::string_view beginning) { return path.starts_with(beginning); });
 }
 
 }  // namespace
 
-Result<Layout> read_layout(const std::string& root) {
+Result<Layout> read_layout(const std::string& root, const std::string& sites) {
   std::vector<Path> entries;
   TRY(list_below(root, 1, entries));
   std::ranges::sort(entries);
+  TRY(check_sheets(root, sites, entries));
   Layout layout;
   bool has_part = false;
   for (const Path& entry : entries) {

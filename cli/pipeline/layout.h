@@ -13,8 +13,8 @@ struct Layout {
   std::vector<std::string> queries, connectors, rules;
 };
 
-// Code::invalid names the file and the remedy.
-Result<Layout> read_layout(const std::string& root);
+// Code::invalid names the file and the remedy. `sites` is the file of --sites, or empty.
+Result<Layout> read_layout(const std::string& root, const std::string& sites);
 // The same check for tests/CASE.
 Status check_case_layout(const std::string& directory);
 

@@ -138,11 +138,12 @@ void keep_running_jobs(const JobTexts& running, const Jobs& wanted, Jobs& own) {
       if (same.title() == connector.title()) connector.connection = same.connection;
 }
 
-std::set<std::string> zones_of(const std::vector<Building>& buildings) {
-  std::set<std::string> zones;
+// A worker goes by the agents' labels, so a closed site does not count.
+LabelsBySite labels_of_served(const std::vector<Building>& buildings) {
+  LabelsBySite sites;
   for (const Building& building : buildings)
-    if (building.labels) add_zone(*building.labels, zones);
-  return zones;
+    if (building.labels && !building.agent_names(false).empty()) sites[building.name] = *building.labels;
+  return sites;
 }
 
 }  // namespace
@@ -167,7 +168,7 @@ Status plan_jobs(const Planning& planning, const AppliedDefinition& applied, con
   compare_jobs(std::move(before), after, plan);
   const JobHistory history =
       history_of(folder.jobs, jobs, was_applied ? applied.newest->memory : pipeline::Memory(), workers);
-  TRY(check_queries(planning, history, zones_of(buildings), plan));
+  TRY(check_queries(planning, history, labels_of_served(buildings), plan));
   TRY(check_topics_of_queries(planning, applied.newest.value_or(pipeline::Definition{}), plan));
   note_past_results(planning, history, files, plan);
   TRY(add_job_effects(planning, history, plan));

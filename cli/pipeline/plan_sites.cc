@@ -34,19 +34,15 @@ std::vector<cli::PlannedSite> dropped_sites(const Folder& folder, const cli::Sit
   return dropped;
 }
 
-Change removal_of_labels(const std::vector<cli::PlannedSite>& dropped, const cli::SiteLog& log) {
-  std::vector<std::string> agents, with_bundle;
-  for (const cli::PlannedSite& site : dropped) {
-    agents.push_back(site.row.agent);
-    if (log.site(site.row.agent).order) with_bundle.push_back(site.row.agent);
-  }
-  Change change{.mark = '-',
-                .text = "labels of " + some_of(agents),
-                .loss = fmt::format(
-                    "leaves {} that sites.csv lacks without the labels that decide who sees a site and gets its alerts",
-                    plural(std::ssize(agents), "site"))};
-  if (!with_bundle.empty()) change.details = {"the last bundle stays at " + some_of(with_bundle)};
-  return change;
+Change removal_of_labels(const std::vector<cli::PlannedSite>& dropped) {
+  std::vector<std::string> agents;
+  agents.reserve(dropped.size());
+  for (const cli::PlannedSite& site : dropped) agents.push_back(site.row.agent);
+  return {.mark = '-',
+          .text = "labels of " + some_of(agents),
+          .loss = fmt::format(
+              "leaves {} that sites.csv lacks without the labels that decide who sees a site and gets its alerts",
+              plural(std::ssize(agents), "site"))};
 }
 
 void plan_changed_labels(const Planning& planning, const cli::SiteLog& log, Plan& plan) {
@@ -75,7 +71,7 @@ std::vector<cli::PlannedSite> plan_labels(const Planning& planning, const pipeli
   std::vector<cli::PlannedSite> rows;
   if (!planning.folder.sites.empty() || before.memory.stated.contains(stated_sites))
     rows = dropped_sites(planning.folder, log);
-  if (!rows.empty()) plan.changes.push_back(removal_of_labels(rows, log));
+  if (!rows.empty()) plan.changes.push_back(removal_of_labels(rows));
   plan_changed_labels(planning, log, plan);
   rows.insert(rows.end(), planning.folder.sites.begin(), planning.folder.sites.end());
   if (plan.changes.size() > known)
@@ -86,15 +82,22 @@ std::vector<cli::PlannedSite> plan_labels(const Planning& planning, const pipeli
   return rows;
 }
 
-void list_left_bundles(const Folder& folder, const cli::SiteLog& log, Plan& plan) {
-  std::vector<std::string> agents;
+// `sites.csv` answers for the sites without a row too, from the first version that has that file.
+void list_left_bundles(const Folder& folder, const pipeline::Definition& before, const cli::SiteLog& log, Plan& plan) {
+  const auto& memory = before.memory;
+  if (folder.sites.empty() && !memory.stated.contains(stated_sites) && !memory.left.contains(stated_sites)) return;
+  std::set<std::string_view> with_bundle;
   for (const cli::PlannedSite& site : folder.sites)
-    if (!site.bundle && log.site(site.row.agent).order) agents.push_back(site.row.agent);
-  if (!agents.empty())
-    plan.changes.push_back(
-        {'=', fmt::format("the last bundle stays at {}, but sites.csv names none; an empty bundle.toml "
-                          "returns a site to its own settings",
-                          some_of(agents))});
+    if (site.bundle) with_bundle.insert(site.row.agent);
+  std::vector<std::string> agents;
+  for (const auto& [agent, known] : log.sites())
+    if (known.order && !with_bundle.contains(agent)) agents.push_back(agent);
+  if (agents.empty()) return;
+  if (folder.sites.empty()) plan.definition.memory.left.emplace(stated_sites);
+  plan.changes.push_back(
+      {'=', fmt::format("the last bundle stays at {}, but sites.csv names none; an empty bundle.toml returns a site to "
+                        "its own settings, and `edgelog agent forget` removes a closed one",
+                        some_of(agents))});
 }
 
 // An offline site whose order waits for it is no drift.
@@ -142,7 +145,7 @@ Result<std::vector<Building>> plan_sites(const Planning& planning, const pipelin
     TRY(log.refresh_online());
   }
   const std::vector<cli::PlannedSite> rows = plan_labels(planning, before, log, plan);
-  list_left_bundles(planning.folder, log, plan);
+  list_left_bundles(planning.folder, before, log, plan);
   TRY(plan_bundles(planning, log, plan));
   SiteRegister sites = log.snapshot().site_register ? *log.snapshot().site_register : SiteRegister{};
   for (const cli::PlannedSite& site : rows) {

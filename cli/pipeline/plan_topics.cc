@@ -133,6 +133,25 @@ std::string expiring_rows_text(const Cluster& cluster, const Offer& offer, const
   return rows == 0 ? ", none yet" : fmt::format(", about {} at once", plural(rows, "row"));
 }
 
+// Only an administrator may list a lake's files.
+Result<bool> has_rows_in_lake(const Cluster& cluster, const Offer& offer, const std::string& topic) {
+  const auto store = TAKE(open_remote_lake(cluster, offer.lake, offer.urls));
+  const auto page = store->list(lake::topic_prefix(topic) + "/data/", {}, {cluster.options().timeout});
+  if (!page) return page.error().error();
+  return !page->objects.empty();
+}
+
+// A server's own connect.toml may once have listed the topic. A lake that gives no answer may have its rows.
+void add_loss_of_former_table(const Cluster& cluster, const Offer& offer, const std::string& topic, std::int64_t ms,
+                              Change& change) {
+  const auto has_rows = has_rows_in_lake(cluster, offer, topic);
+  if (has_rows && !*has_rows) return;
+  change.loss =
+      fmt::format("deletes the rows that the lake has had for more than {}, {} it has copied this topic before",
+                  retention_word(ms), has_rows ? "since" : "if");
+  if (!has_rows) change.details.push_back("that cannot be checked: " + has_rows.error().what);
+}
+
 // `former` is the retention of an earlier version. A lake keeps those rows even while it does not offer them.
 void plan_lake_topic(const Cluster& cluster, const std::vector<Offer>& lakes, const std::string& topic, std::int64_t ms,
                      std::optional<std::int64_t> former, Plan& plan) {
@@ -145,11 +164,13 @@ void plan_lake_topic(const Cluster& cluster, const std::vector<Offer>& lakes, co
     const bool is_offered = kept != lake.topics.end();
     differs = differs || !is_offered || kept->second.retention_ms != ms;
     if (is_offered) change.mark = '~';
+    if (!is_offered && !former && ms > 0) add_loss_of_former_table(cluster, lake, topic, ms, change);
     if (const auto now = is_offered ? kept->second.retention_ms : former; now && is_shorter(ms, *now))
       change.loss = fmt::format("deletes the rows that the lake has had for more than {}{}; it keeps them for {} now",
                                 retention_word(ms), expiring_rows_text(cluster, lake, topic, ms), retention_word(*now));
   }
-  if (change.mark == '+') change.details = {"whoever may read the topic can then read its events for that long"};
+  if (change.mark == '+')
+    change.details.emplace_back("whoever may read the topic can then read its events for that long");
   if (differs) plan.changes.push_back(std::move(change));
 }
 

@@ -43,4 +43,11 @@ Result<Ended> run_program(const std::vector<std::string>& words, const std::stri
   return ended;
 }
 
+Result<std::string> ask_worker(const std::string& folder, const std::vector<std::string>& words,
+                               const std::string& input) {
+  auto ended = TAKE(run_program(words, input));
+  if (ended.code != 0) return Error{Code::invalid, folder + ": correct the mistake above; nothing was changed"};
+  return std::move(ended.output);
+}
+
 }  // namespace edgelog::ops::applying

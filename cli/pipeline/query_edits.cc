@@ -129,9 +129,12 @@ void check_removed_queries(const JobHistory& history, const Jobs& after, Plan& p
 
 }  // namespace
 
-Status check_queries(const Planning& planning, const JobHistory& history, const std::set<std::string>& zones,
-                     Plan& plan) {
+Status check_queries(const Planning& planning, const JobHistory& history, const LabelsBySite& sites, Plan& plan) {
   const Jobs& jobs = planning.folder.jobs;
+  const bool follows_sites =
+      std::ranges::any_of(jobs.queries, [](const auto& entry) { return entry.second.lacks_zone(); });
+  auto selects = planning.folder.selects;
+  if (follows_sites && sites != labels_in(planning.folder)) selects = TAKE(read_select_facts(planning.folder, sites));
   Cluster& cluster = planning.installation.cluster;
   for (const JobFlow& job : history.after) {
     if (!job.query) continue;
@@ -143,10 +146,8 @@ Status check_queries(const Planning& planning, const JobHistory& history, const 
     const auto is_added = [&](const Change& change) { return change.mark == '+' && change.text == job.title; };
     if (check.has_run() || (cluster.topic(job.query->to) && std::ranges::none_of(plan.changes, is_added))) continue;
     // A query that has run keeps its divisions and its zone.
-    if (const std::string& refusal = planning.folder.selects.at(job.query->name).refusal_if_new; !refusal.empty())
+    if (const std::string& refusal = selects.at(job.query->name).refusal_if_new; !refusal.empty())
       plan.obstacles.push_back(refusal);
-    if (const Status zoned = check_zone(planning.folder, *job.query, zones); !zoned)
-      plan.obstacles.push_back(zoned.error().what);
   }
   check_removed_queries(history, jobs, plan);
   return Ok{};

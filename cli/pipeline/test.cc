@@ -7,8 +7,8 @@
 
 #include "cli/pipeline/programs.h"
 #include "cli/pipeline/sample_alarms.h"
+#include "cli/pipeline/selects.h"
 #include "common/io/files.h"
-#include "common/json/builder.h"
 #include "common/json/object.h"
 #include "common/text/lines.h"
 #include "common/text/strings.h"
@@ -200,29 +200,12 @@ void take_chain_line(const Folder& folder, const std::string& line, SeenFields& 
     output.alarm_results.push_back({topic, row.text("key"), text, 0, {{streams::alarm_header, query->second.alarm}}});
 }
 
-// For `edgelog-streams chain`. An agent serves the site of its own name.
-Result<std::string> zone_lines_of(const Folder& folder) {
-  std::set<std::string> zones;
-  std::string lines;
-  for (const cli::PlannedSite& site : folder.sites) {
-    std::set<std::string> own;
-    add_zone(site.row.labels, own);
-    for (const std::string& zone : own)
-      lines += json::Builder().text("topic", fleet::sites_topic).text("key", site.row.agent).text("zone", zone).json() +
-               '\n';
-    zones.merge(own);
-  }
-  for (const auto& [name, query] : folder.jobs.queries) TRY(check_zone(folder, query, zones));
-  return lines;
-}
-
 Result<TestOutcome> run_case(const Folder& folder, const std::string& name, bool updates, SeenFields& seen) {
   const std::string directory = fmt::format("{}/tests/{}", folder.path, name), expected = directory + "/expected";
   auto samples = TAKE(read_samples(folder, directory));
-  const auto zone_lines = TAKE(zone_lines_of(folder));
   const std::vector<std::string> words{"edgelog-streams", "chain", folder.path + "/queries",
                                        !updates && io::file_exists(expected) ? expected : ""};
-  const auto ended = TAKE(run_program(words, samples.records + zone_lines));
+  const auto ended = TAKE(run_program(words, samples.records + zone_lines(labels_in(folder))));
   if (ended.code > 1) return Error{Code::invalid, directory + ": correct the mistake above"};
   TestOutcome outcome{name, {}};
   if (ended.code == 1) outcome.failures.emplace_back("the rows differ; if the change is right, run this with --update");

@@ -45,18 +45,18 @@ std::string zone_of_offset(const std::string& given) {
   return *hours == 0 ? "UTC" : fmt::format("Etc/GMT{:+}", *hours);
 }
 
-// Sites must not seem to differ by the two names of UTC.
-std::string known_zone(const std::string& name) {
-  if (name == "Etc/UTC") return "UTC";
-  return minutes_in_zone(name) ? name : "";
-}
-
 ClusterOptions showing_all(ClusterOptions login) {
   login.shows = {};
   return login;
 }
 
 }  // namespace
+
+// Sites must not seem to differ by the two names of UTC.
+std::string known_zone(const std::string& name) {
+  if (name == "Etc/UTC") return "UTC";
+  return minutes_in_zone(name) ? name : "";
+}
 
 SiteZoneFollower::SiteZoneFollower(ClusterOptions login)
     : cluster_(showing_all(std::move(login))), follower_(cluster_, std::string(fleet::sites_topic)) {}

@@ -19,6 +19,9 @@ struct SiteZones {
   bool differ() const { return names.size() > 1; }
 };
 
+// The name under which a label's zone counts. Empty if it is no known zone.
+std::string known_zone(const std::string& name);
+
 // Follows edgelog.sites on a connection of its own. A login that may not see that topic finds no zones. Any thread.
 class SiteZoneFollower {
  public:

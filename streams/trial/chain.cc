@@ -57,23 +57,26 @@ Result<std::list<Query>> checked_queries(const std::string& directory) {
   return Error{Code::invalid, fmt::format("{}", fmt::join(errors, "\n"))};
 }
 
-// Takes the lines that name the sites' zones out of `topics`. Days follow a writer whose file names a zone.
-Status give_zones(std::list<Query>& queries, Topics& topics) {
+// Takes the lines that name the sites' zones out of `topics`.
+std::shared_ptr<const ZoneLabels> take_zone_labels(Topics& topics) {
   const auto labels = std::make_shared<ZoneLabels>();
   for (const LineRecord& line : topics[zones_topic])
     (*labels)[line.key] = json::Object::parse(line.value.value_or("")).value_or(json::Object()).text("zone");
   topics.erase(zones_topic);
-  for (Query& query : queries) {
-    if (!query.lacks_zone()) continue;
-    const auto writer = std::ranges::find_if(queries, [&](const Query& each) {
-      return query.has_days() && each.has_days() && each.zone && !each.sites &&
-             std::ranges::contains(query.topics(), each.to);
-    });
-    const auto select = TAKE(open_select(query, "", chain_stop));
-    TRY(writer == queries.end() ? give_new_zone(query, keeps_to_sites(query, *select), labels)
-                                : query.take_zone(writer->zone_name));
-  }
-  return Ok{};
+  return labels;
+}
+
+// Days follow a writer of days that has one zone for all sites, so that one must have had its turn. If it was refused,
+// it either never runs, or has run and keeps a zone that only its worker knows.
+Status give_zone(Query& query, const std::list<Query>& queries, const std::shared_ptr<const ZoneLabels>& labels) {
+  if (!query.lacks_zone()) return Ok{};
+  const auto writer = std::ranges::find_if(queries, [&](const Query& each) {
+    return &each != &query && query.has_days() && each.has_days() && !each.sites &&
+           std::ranges::contains(query.topics(), each.to);
+  });
+  if (writer != queries.end()) return writer->zone ? query.take_zone(writer->zone_name) : Ok{};
+  const auto select = TAKE(open_select(query, "", chain_stop));
+  return give_new_zone(query, keeps_to_sites(query, *select), labels);
 }
 
 // The tables come first, since a join uses their current rows.
@@ -110,18 +113,18 @@ Status run_link(const Query& query, Topics& topics) {
   return Ok{};
 }
 
-// Queries that feed each other in a circle run once each, in the order of their names.
-Status run_chain(std::list<Query> waiting, Topics& topics) {
+// Each comes after those whose results it reads. Queries that feed each other in a circle keep their order.
+std::list<Query> in_running_order(std::list<Query> waiting) {
   const auto is_ready = [&](const Query& query) {
     const std::vector<std::string> inputs = inputs_of(query);
     return std::ranges::none_of(waiting, [&](const Query& other) { return std::ranges::count(inputs, other.to) > 0; });
   };
+  std::list<Query> ordered;
   while (!waiting.empty()) {
-    const auto ready = std::ranges::find_if(waiting, is_ready), next = ready == waiting.end() ? waiting.begin() : ready;
-    TRY(run_link(*next, topics));
-    waiting.erase(next);
+    const auto ready = std::ranges::find_if(waiting, is_ready);
+    ordered.splice(ordered.end(), waiting, ready == waiting.end() ? waiting.begin() : ready);
   }
-  return Ok{};
+  return ordered;
 }
 
 Result<Topics> read_topics() {
@@ -157,24 +160,26 @@ Result<bool> meets_expectations(const std::string& directory, Topics& topics) {
 }
 
 // What only the SELECT tells, and a plan needs to judge the query.
-Result<bool> describe_queries(const std::list<Query>& queries) {
-  for (const Query& query : queries) {
+Result<bool> describe_queries(std::list<Query>& queries, const std::shared_ptr<const ZoneLabels>& labels) {
+  for (Query& query : queries) {
+    const Status zoned = give_zone(query, queries, labels);
     const auto select = TAKE(open_select(query, "", chain_stop));
-    const Status as_new = select->check_as_new();
-    fmt::print("{{\"query\":{},\"uses_previous\":{},\"keeps_to_sites\":{},\"refusal_if_new\":{}}}\n",
-               json::quoted(query.name), select->uses_previous(), keeps_to_sites(query, *select),
-               json::quoted(as_new ? "" : as_new.error().what));
+    const Status as_new = zoned ? select->check_as_new() : zoned;
+    fmt::print("{{\"query\":{},\"uses_previous\":{},\"refusal_if_new\":{}}}\n", json::quoted(query.name),
+               select->uses_previous(), json::quoted(as_new ? "" : as_new.error().what));
   }
   return true;
 }
 
 Result<bool> chain(int argc, const char* const* argv) {
   if (argc < 2 || argc > 3) return Error{Code::invalid, "expected: edgelog-streams chain QUERIES [EXPECTED]"};
-  auto queries = TAKE(checked_queries(argv[1]));
-  if (argc == 2) return describe_queries(queries);
+  auto checked = TAKE(checked_queries(argv[1]));
+  auto queries = in_running_order(std::move(checked));
   auto topics = TAKE(read_topics());
-  TRY(give_zones(queries, topics));
-  TRY(run_chain(std::move(queries), topics));
+  const auto labels = take_zone_labels(topics);
+  if (argc == 2) return describe_queries(queries, labels);
+  for (Query& query : queries) TRY(give_zone(query, queries, labels));
+  for (const Query& query : queries) TRY(run_link(query, topics));
   for (const auto& [topic, records] : topics)
     for (const LineRecord& record : records)
       fmt::print("{{\"topic\":{},\"query\":{},\"row\":{}}}\n", json::quoted(topic), json::quoted(record.task),

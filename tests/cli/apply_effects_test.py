@@ -91,6 +91,29 @@ class Effects(PipelineServer):
         )
         self.assertEqual(self.rows(), 2)
 
+    def test_a_sink_that_follows_a_renamed_query_to_its_new_topic_asks(self):
+        self.workers.start()
+        sink = SINK + 'table = "plain"\n'
+        self.apply({'topics.toml': TOPICS, 'queries/copy.toml': QUERY, 'connect.toml': sink})
+        query = QUERY.replace('"plain"', '"numbers"')
+        moved = {'topics.toml': TOPICS, 'connect.toml': sink.replace('["plain"]', '["numbers"]')}
+        self.assertIn('~ sink report. This can write the same events twice', self.plan(moved | {'queries/twin.toml': query}))
+        for continuing in (
+            {'queries/copy.toml': query},
+            {'queries/twin.toml': query + 'start = "latest"\n'},
+            {'queries/twin.toml': query.replace('climate', 'weather')},
+            {'queries/twin.toml': query, 'connect.toml': SINK.replace('plain', 'numbers')},
+        ):
+            self.assertNotIn('twice', self.plan(moved | continuing))
+
+    def test_a_plan_judges_days_by_the_zones_that_the_installation_will_have(self):
+        self.workers.start()
+        sites = 'agent,bundle,zone\nhome,,Europe/Amsterdam\nshop,,Asia/Tokyo\n'
+        query = 'sql = "SELECT count(*) AS n FROM climate"\nfrom.climate = {}\nto = "daily"\nwindow = "1d"\n'
+        daily = {'topics.toml': TOPICS, 'queries/daily.toml': query}
+        self.assertIn('have several (Asia/Tokyo, Europe/Amsterdam)', self.plan(daily | {'fleet/sites.csv': sites}, code=2))
+        self.plan(daily | {'fleet/sites.csv': sites.replace('Asia/Tokyo', 'Europe/Amsterdam')})
+
     def test_a_rollback_lists_what_stays_until_the_folder_states_it(self):
         self.workers.start()
         sites = 'agent,bundle,name\nhome,,=1+1\n'
@@ -196,3 +219,24 @@ class Effects(PipelineServer):
         self.assertIn('= topic energy: lake = "9999d"', self.plan(without))
         printed = self.apply({'topics.toml': '[doors]\nlake = "1d"\n[energy]\n'}, code=2)
         self.assertIn('deletes the rows that the lake has had for more than 1d; it keeps them for 3650d now', printed)
+
+    @pytest.mark.full
+    def test_a_table_that_only_the_servers_own_file_has_named_asks_too(self):
+        base = self.workers.base_port
+        lake = LocalLake(self.bin, self.folder, base, ['energy', 'doors'], self.security)
+        self.workers = Pipeline(self.bin, self.pipeline, self.folder, base, self.brokers, security=self.security, lake=lake)
+        self.workers.apply = lambda _: None
+        self.addCleanup(self.workers.stop)
+        self.edgelog('topic', 'create', 'doors')
+        self.edgelog('produce', 'doors', '--key', 'home/front', stdin='{"n":1}\n')
+        self.workers.start()
+        shorter = {'topics.toml': '[doors]\nlake = "1s"\n[lifts]\nlake = "1s"\n'}
+        harness.until(lambda: 'about 1 row' in self.plan(shorter, '--timeout', '60s'), 'the lake has the row', 240, pause=2)
+        self.workers.connect.process.stop()
+        own = self.root / 'etc/edgelog/connect.toml'
+        own.write_text(own.read_text().replace(', "doors"', ''))
+        self.workers.connect.start(60)
+        harness.until(lambda: '+ lake of doors' in self.plan(shorter), 'the lake has ended its offer')
+        asked = self.apply(shorter, code=2)
+        self.assertRegex(asked, 'lake of doors: retention 1s. This deletes .* since it has copied this topic before')
+        self.assertIn('lake of lifts: retention 1s\n', asked)

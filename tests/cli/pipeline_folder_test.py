@@ -98,6 +98,13 @@ class Folder(harness.TestCase):
             'rules.toml.txt',
             'teams/a/rules.toml',
             'teams/a/queries/damp.toml',
+            'alarms/damp.toml',
+            'queries/damp.txt',
+            'queries/damp',
+            'fleet/homes/damp.toml',
+            'fleet/devices.csv',
+            'devices.xlsx',
+            'tests/bathroom/night/messages.txt',
             'tests/bathroom/expected/climate.json',
             'tests/bathroom/messages.txt.txt',
         ):
@@ -107,6 +114,18 @@ class Folder(harness.TestCase):
                 path.unlink()
         write_text(self.pipeline / 'connect/a.toml', '[sink.comfort]\nconnection = "a"\ntopics = ["a"]\n')
         self.assertIn('has a sink comfort too', self.outcome(2))
+
+    def test_files_of_other_programs_are_no_parts(self):
+        write_text(self.pipeline / 'service/Cargo.toml', '[package]\nname = "comfort"\n[source.mirror]\ndirectory = "vendor"\n')
+        write_text(self.pipeline / 'queries/README.txt', 'Ask the team.\n')
+        write_text(self.pipeline / 'devices.xlsx', 'PK')
+        write_text(self.pipeline / 'devices.csv', 'site,device,given_name\n')
+        self.outcome(0)
+
+    def test_misspelt_connectors_are_refused_in_each_of_several_files(self):
+        (self.pipeline / 'connect.toml').write_text('')
+        write_text(self.pipeline / 'connect/a.toml', '[sinks.comfort]\nconnection = "a"\ntopics = ["a"]\n')
+        self.assertRegex(self.outcome(2), 'a.toml:1:.*sinks')
 
     def test_hidden_files_and_backups_are_skipped(self):
         for name in ('tests/bathroom/expected/._climate.jsonl', 'queries/.old/a.toml', 'queries/a.toml~', '._rules.toml'):
@@ -158,3 +177,18 @@ class Folder(harness.TestCase):
         dated = 'sql = "SELECT date(event_time) AS day FROM daily"\nfrom.daily = {}\nto = "dated"\nwindow = "1h"\n'
         write_text(self.pipeline / 'queries/dated.toml', dated)
         self.assertIn('dates and times of day need a time zone', self.outcome(2, '--update'))
+
+    def test_days_take_the_zone_of_the_days_that_they_read_through_a_whole_chain(self):
+        self.edit('fleet/sites.csv', 'Amsterdam\n', 'Amsterdam\nirv,homes,Irvine,America/Los_Angeles\n')
+        query = 'sql = "SELECT count(*) AS n FROM {0}"\nfrom.{0} = {{}}\nto = "{1}"\nwindow = "{2}"\n'
+        write_text(self.pipeline / 'queries/c.toml', query.format('climate', 'days', '1d') + 'zone = "UTC"\n')
+        write_text(self.pipeline / 'queries/b.toml', query.format('days', 'months', '1mo'))
+        write_text(self.pipeline / 'queries/a.toml', query.format('months', 'years', '12mo'))
+        self.outcome(0, '--update')
+        self.assertIn('"window_start_ms":1767225600000', (self.pipeline / 'tests/bathroom/expected/years.jsonl').read_text())
+
+    def test_a_misspelt_zone_is_refused_once_a_query_follows_it(self):
+        self.edit('fleet/sites.csv', 'Amsterdam', 'Amsterdm')
+        self.outcome(0)
+        self.edit('queries/room-climate.toml', '"15m"', '"1d"')
+        self.assertRegex(self.outcome(2), 'sites.csv:2: expected a time zone.*Amsterdm')

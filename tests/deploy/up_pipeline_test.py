@@ -52,6 +52,11 @@ class Up(harness.TestCase):
         script.write_text(good + 'INSERT INTO nowhere VALUES (1);')
         self.assertIn('building.sql: no such table: nowhere', self.refusal('script'))
         script.write_text(good)
+        bundle = self.pipeline / 'fleet/homes/bundle.toml'
+        good = bundle.read_text()
+        bundle.write_text(good + 'timezone = "UTC"\n')
+        self.assertRegex(self.refusal('bundle'), 'bundle.toml:4:.*timezone')
+        bundle.write_text(good)
         with (self.pipeline / 'connect.toml').open('a') as settings:
             settings.write('tabel = "comfort"\n')
         self.assertRegex(self.refusal('settings'), 'connect.toml:.*tabel')
