@@ -6,7 +6,7 @@ from string import Template
 
 from procs import write_text
 
-from tests.history.model import QUERIES, ZONES, Folder, Model, Table
+from tests.history.model import FIRST_SITES, QUERIES, ZONES, Folder, Model, Table
 
 METERS = 'ams/flat-2', 'ams/flat-2/kitchen', 'ams/flat-20', 'nyc/flat-2'
 JOINING = 'bills', 'daily'  # the queries with lookup tables
@@ -50,6 +50,10 @@ alarm = "{ALARM}"
 time = "event"
 {SHORT}''',
 }
+DIVIDING_QUERY = f"""sql = "SELECT key, sum(used) / count(*) AS total FROM energy GROUP BY key"
+from.energy = {{ used = "integer" }}
+to = "mean"
+{DAYS}"""
 
 
 def mapping(*formats):
@@ -70,21 +74,25 @@ drop = ["format", "to", "meter", "ts"]
 """
 
 
+IGNORING_MAPPING = 'mapping = 1\nname = "wrong"\n[[topic]]\npattern = "line"\nignore = true\n'
+
+
 def message(event, form):
     head = {'format': form, 'to': event.topic, 'meter': event.key.partition('/')[2], 'ts': event.time_ms, 'n': event.n}
     return head | event.fields
 
 
 def first_model():
-    tenants = dict(zip(METERS, ('Alder', 'Alder', 'Birch', 'Birch'), strict=True)) | {f'{site}/pulse': 'Owner' for site in ZONES}
+    tenants = dict(zip(METERS, ('Alder', 'Alder', 'Birch', 'Birch'), strict=True))
+    tenants |= {f'{site}/pulse': 'Owner' for site in FIRST_SITES}
     folder = Folder(tenants, {topic: topic for topic in ('bills', 'daily', 'unbadged')})
-    return Model([folder], Table(tenants), Table({'ams': 20, 'nyc': 30}))
+    return Model([folder], Table(tenants), Table({'ams': 20, 'nyc': 30, 'blr': 40}))
 
 
-def write(folder, path, since):
+def write(folder, path, sites, since):
     """`since` is a date before every event."""
     shutil.rmtree(path, ignore_errors=True)
-    write_text(path / 'fleet/sites.csv', 'agent,bundle,zone\n' + ''.join(f'{site},,{zone}\n' for site, zone in ZONES.items()))
+    write_text(path / 'fleet/sites.csv', 'agent,bundle,zone\n' + ''.join(f'{site},,{ZONES[site]}\n' for site in sites))
     retention = f'retention = "{folder.retention_days}d"\n' if folder.retention_days else ''
     kept = ''.join(f'[{topic}]\nretention = "{RESULT_DAYS}d"\n' for topic in QUERIES)
     write_text(path / 'topics.toml', f'{kept}[energy]\npartitions = 2\n[doors]\npartitions = 2\n{retention}')

@@ -83,6 +83,27 @@ def test_apply_does_what_plan_has_said():
     )
 
 
+@pytest.mark.full
+def test_mistakes_change_nothing_and_a_later_site_gets_its_own_days():
+    passes(
+        step('enter', site='ams', cards=(4711, 4712), when='3d 00:30'),
+        step('send_unknown_format', meter='nyc/flat-2', card=4711, when='2d 00:30'),
+        step('apply_wrong_folder', mistake='division'),
+        step('apply_wrong_folder', mistake='misplaced file'),
+        step('apply_wrong_folder', mistake='other team'),
+        step('plan_folder_from_windows'),
+        step('plan_edit_of_select'),
+        step('erase_by_impossible_conditions', conditions=('card=4711', 'card=4712')),
+        step('import_what_nothing_keeps'),
+        step('replace_undelivered_readings', meter='ams/flat-2'),
+        step('back_up'),
+        step('replay_with_wrong_mapping_first'),
+        step('erase_list_of_cards', cards=('4712', '9999'), kill='sinks'),
+        step('add_site', when='3d 00:30'),
+        step('restore'),
+    )
+
+
 def test_fixed_seeds():
     harness.scenario('tests.history.run', '--seeds', '1..2', '--jobs', 2, '--acts', 12, '--shrink', 0)
 

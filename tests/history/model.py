@@ -11,7 +11,8 @@ from datetime import datetime, timedelta
 from itertools import product
 from zoneinfo import ZoneInfo
 
-ZONES = {'ams': ZoneInfo('Europe/Amsterdam'), 'nyc': ZoneInfo('America/New_York')}
+ZONES = {'ams': ZoneInfo('Europe/Amsterdam'), 'nyc': ZoneInfo('America/New_York'), 'blr': ZoneInfo('Asia/Kolkata')}
+FIRST_SITES = 'ams', 'nyc'
 SHORT_MS = 2000
 FOREVER = 2**62
 
@@ -224,17 +225,16 @@ class Model:
             return self.results(QUERIES[topic], now_ms)
         return [(e.key, e.time_ms, e.n, e.fields.get('used')) for e in self.events if e.topic == topic]
 
-    def unsure_results(self, topic):
-        """The key and start of each result that a reader may lack: a later event has the erased value, and falls into a window
-        that had ended, and that lies within the erased period."""
+    def least_rows(self, topic, now_ms):
+        """A result may lack a later event that has an erased value, if its window had ended and lies within the erased period."""
         query, unsure = QUERIES.get(topic), set()
         for (erasure, made_ms, left), event in product(self.erasures if query else (), self.events):
-            is_later = event.topic == query.topic and event.n not in left and erasure.has_value(event)
+            is_later = event.n not in left and erasure.has_value(event)
             windows = query.window(event), amsterdam_day(event)  # The product makes months of days.
             is_reached = any(erasure.from_ms <= start and end <= min(made_ms, erasure.to_ms) for start, end in windows)
             if is_later and is_reached and erasure.field in query.shows:
-                unsure.add((event.key, windows[0][0]))
-        return unsure
+                unsure.add(event.n)
+        return replace(self, events=[event for event in self.events if event.n not in unsure]).rows(topic, now_ms)
 
     def results(self, query, now_ms):
         """A window that has ended has results. It uses the lookup tables as they were at its end."""

@@ -10,7 +10,7 @@ from tests.history.acts import ACTS
 from tests.history.folder import first_model
 from tests.history.model import FOREVER, Erasure, Event, amsterdam_day, amsterdam_month, ms
 from tests.history.play import drawn, step
-from tests.history.readers import difference
+from tests.history.readers import difference, nearest_rows
 from tests.history.run import ENOUGH_STEPS, gaps
 from tests.history.shrink import as_test, shrink
 
@@ -67,9 +67,17 @@ def test_only_a_later_event_in_an_erased_window_of_the_past_makes_a_result_unsur
     model, day_ms = first_model(), at('2026-03-02T00:00+01:00')
     model.erase(Erasure(('energy',), 'key', ('ams/flat-2',), from_ms=day_ms), day_ms + 30 * HOUR_MS)
     hours = {'ams/flat-2': (-1, 1, 25), 'ams/flat-20': (1,)}
-    model.events += [reading(key, day_ms + hour * HOUR_MS) for key in hours for hour in hours[key]]
-    assert model.unsure_results('daily') == {('ams/flat-2', day_ms)}
-    assert model.unsure_results('bills') == model.unsure_results('energy') == set()
+    model.events += [reading(key, day_ms + hour * HOUR_MS, hour + len(key)) for key in hours for hour in hours[key]]
+    unsure, rows = ('ams/flat-2', day_ms, 'Alder', 220), model.rows('daily', FOREVER)
+    sure = [row for row in rows if row != unsure]
+    assert (len(sure), model.least_rows('daily', FOREVER)) == (3, sure)
+    assert all(model.least_rows(topic, FOREVER) == model.rows(topic, FOREVER) for topic in ('bills', 'energy'))
+
+    def differs(found):
+        return bool(difference(found, nearest_rows(model, 'daily', found, FOREVER)))
+
+    assert not differs(rows) and not differs(sure)
+    assert differs(sure[1:]) and differs([*rows, unsure]) and differs([*sure, (*unsure[:3], 21)])
 
 
 def test_a_row_that_counts_twice_is_a_difference():

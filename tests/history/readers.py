@@ -11,7 +11,7 @@ from datetime import UTC, datetime
 from functools import partial
 
 from tests.history.folder import ALARM
-from tests.history.model import QUERIES, ZONES, ms
+from tests.history.model import QUERIES, ms
 from tests.history.world import EVENT_TOPICS, Fault, Sqlite, now_ms
 from tests.support import harness, lake_readers
 
@@ -153,10 +153,15 @@ def running_jobs(world):
     return {f'{kind} {job["name"]}' for kind, job in queries + sinks if job['state'] == 'running'}
 
 
+def nearest_rows(model, topic, found, time_ms):
+    """The model's rows. Where it allows two, the one that the reader has."""
+    least = {row[:3]: row for row in model.least_rows(topic, time_ms)}
+    return list(filter(None, (row if row in found else least.get(row[:3]) for row in model.rows(topic, time_ms))))
+
+
 def difference_in_reader(world, reader, topic):
-    found, expected = reader.read(world, topic), world.model.rows(topic, now_ms())
-    unsure = world.model.unsure_results(topic)
-    return difference(*([row for row in rows if row[:2] not in unsure] for rows in (found, expected)))
+    found = reader.read(world, topic)
+    return difference(found, nearest_rows(world.model, topic, set(found), now_ms()))
 
 
 def comparisons(world):
@@ -181,7 +186,7 @@ def attempt(compare):
 
 
 def send_pulses(world):
-    for site in ZONES:
+    for site in world.sites:
         key, time_ms = f'{site}/pulse', now_ms()
         world.send(world.event('energy', key, time_ms), world.event('doors', key, time_ms, person='Owner'))
 

@@ -103,9 +103,10 @@ def main():
     args = arguments()
     args.bin, tempfile.tempdir = programs(args.bin), folder_on_disk()
     lake_readers.require()
-    acts, commands, failed, passed = Counter(), Counter(), {}, 0
+    acts, killed, commands, failed, passed = Counter(), Counter(), Counter(), {}, 0
     for seed, outcome in outcomes(args):
         acts.update(each.act for each in outcome.steps)
+        killed.update(each.act for each in outcome.steps if each.arguments.get('kill'))
         commands.update(outcome.commands)
         if outcome.claim:
             failed[seed] = outcome
@@ -117,6 +118,7 @@ def main():
         steps = shortened(args, seed, outcome) if index == 0 else outcome.steps
         print(f'\n{as_test(f"seed_{seed}", outcome.claim, steps, setting_of(args, seed).database)}', flush=True)
     print('acts:', ', '.join(f'{name} {acts[name]}' for name in args.drawn))
+    print('with a kill:', ', '.join(f'{name} {killed[name]}' for name in args.drawn if 'kill' in ACTS[name].choices))
     print(f'commands: {commands["performed"]} performed, {commands["refused"]} refused')
     problems = list(gaps(args.drawn, acts, commands))
     print(*(f'FAILED: {problem}\n' for problem in problems), f'{passed} passed, {len(failed) + len(problems)} failed', sep='')

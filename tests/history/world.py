@@ -1,4 +1,4 @@
-"""The real programs on which a history runs: two sites, a gateway, a log, both workers, a lake, the watcher and the console."""
+"""The real programs on which a history runs: sites, a gateway, a log, both workers, a lake, the watcher and the console."""
 
 import json
 import os
@@ -21,7 +21,7 @@ from procs import Process, dies_with, find_mosquitto, get, port_answers, write_t
 from tests.compat import kafka
 from tests.connect.databases import Postgres
 from tests.history import folder
-from tests.history.model import QUERIES, SHORT_MS, ZONES, Event
+from tests.history.model import FIRST_SITES, QUERIES, SHORT_MS, ZONES, Event
 from tests.support import harness
 from tests.support.agent import Agent
 from tests.support.alerting import Webhook
@@ -114,6 +114,7 @@ class World(Installation):
         self.programs, self.sites, self.down, self.expired = {}, {}, set(), set()
         self.commands, self.sent, self.serial, self.times = Counter(), Counter(), 0, []
         self.backup, self.imports, self.delivered = None, {}, 0
+        self.agents, self.listed_sites = {}, list(FIRST_SITES)  # `sites` has the agents that run.
 
     def install(self):
         is_sqlite = self.database_kind == 'sqlite'
@@ -135,8 +136,12 @@ class World(Installation):
         self.edgelog('apply', self.write_folder(self.model.folder), '--root', self.root, '--yes')
         for name in ('mqtt', 'gateway', 'lake', 'watch', 'console'):
             self.bring_up(name)
-        for agent in self.sites.values():
-            agent.start()
+        self.start_listed_sites()
+
+    def start_listed_sites(self):
+        for site in self.listed_sites[len(self.sites) :]:
+            self.sites[site] = self.agents[site]
+            self.sites[site].start()
         for agent in self.sites.values():
             agent.await_ready(self.patience)
 
@@ -168,8 +173,8 @@ class World(Installation):
         for site in ZONES:
             uplink = '--uplink-port', self.ports['mqtt'], '--uplink-password-file', cloud['passwords'][site]
             flags = '--id', site, '--data', self.folder / site, *uplink
-            self.sites[site] = Agent(self.bin, site, self.folder / f'{site}.log', *flags, lines=mapping)
-            self.started.callback(self.sites[site].close)
+            self.agents[site] = Agent(self.bin, site, self.folder / f'{site}.log', *flags, lines=mapping)
+            self.started.callback(self.agents[site].close)
 
     def define(self, name, *command):
         self.programs[name] = Process(name, command, self.folder / f'{name}.log', self.environment)
@@ -269,17 +274,18 @@ class World(Installation):
             )
         return re.fullmatch(r'(the \w+ is not complete, so repeat this command:)?\W*', complaint)
 
-    def refuses(self, claim, *words):
+    def refuses(self, claim, *words, reason=''):
         self.commands['refused'] += 1
         answer = self.attempt(*words)
-        expect(answer.code != 0, claim, answer.text)
+        expect(answer.code != 0 and reason in answer.text.partition('\n')[2], claim, answer.text)
 
     def repeat_after_restore(self, command):
         if self.backup:
             self.backup.repeats.append(command)
 
     def write_folder(self, wanted):
-        return folder.write(wanted, self.folder / 'pipeline', (self.began - timedelta(days=120)).strftime('%Y-%m-%dT00:00:00Z'))
+        since = (self.began - timedelta(days=120)).strftime('%Y-%m-%dT00:00:00Z')
+        return folder.write(wanted, self.folder / 'pipeline', self.listed_sites, since)
 
     # Events
 
@@ -300,12 +306,12 @@ class World(Installation):
 
     @contextmanager
     def traffic(self):
-        """People enter at both sites throughout the block. How many depends on the machine, so no later act refers to them."""
+        """People enter at each site throughout the block. How many depends on the machine, so no later act refers to them."""
         times, is_over = list(self.times), threading.Event()
 
         def enter():
             while True:
-                self.send(*(self.event('doors', f'{site}/lobby', now_ms(), person='Guest') for site in ZONES))
+                self.send(*(self.event('doors', f'{site}/lobby', now_ms(), person='Guest') for site in self.sites))
                 if is_over.wait(0.7):
                     return
 

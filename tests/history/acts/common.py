@@ -1,8 +1,8 @@
 """What all acts share. An act does one thing to the real programs, and the same to the model.
 
-@act(weight=2, site=ZONES, cents=(10, 50))    # how often it is drawn, and the choices for each argument
+@act(weight=2, site=FIRST_SITES, cents=(10, 50))  # how often it is drawn, and the choices for each argument
 def change_price(world, site, cents):
-    require(...)                              # before any effect; otherwise another act is drawn
+    require(...)                                  # before any effect; otherwise another act is drawn
 """
 
 import itertools
@@ -55,7 +55,7 @@ REQUESTS = 'edgelog.connect.erasures'
 
 def moment(world, site, when):
     days, clock = when.split('d ')
-    today = world.began.astimezone(ZONES['ams']).date()  # for both sites, so that a seed is one history at any hour
+    today = world.began.astimezone(ZONES['ams']).date()  # for all sites, so that a seed is one history at any hour
     return datetime.combine(today - timedelta(days=int(days)), time.fromisoformat(clock), ZONES[site])
 
 

@@ -2,15 +2,18 @@
 
 import itertools
 import re
+from dataclasses import replace
 
 from procs import write_text
 
 from tests.history.acts.common import CARDS, MISHAPS, REQUESTS, act, interrupt, moment, require, site_of
 from tests.history.acts.sites import enter
 from tests.history.folder import METERS
-from tests.history.model import ZONES, Erasure, ms
+from tests.history.model import FIRST_SITES, Erasure, ms
 from tests.history.readers import expect_gone, settle
 from tests.history.world import EVENT_TOPICS, expect, now_ms
+
+NOBODYS_CARD = '9999'
 
 
 def erase_words(world, erasure, *period):
@@ -31,6 +34,10 @@ def named_by(world, erasure):
 
 def check_preview(world, erasure, words, named):
     preview = world.edgelog(*words, '--dry-run')
+    unmet = set(re.findall(r'Found no event with the \w+ "([^"]+)"', preview.text))
+    met = {value for value in erasure.values if any(map(replace(erasure, values=(value,)).names, named))}
+    is_exact = not unmet & met and (NOBODYS_CARD in unmet) == (NOBODYS_CARD in erasure.values)
+    expect(is_exact, "an erasure's preview names the values that match nothing", preview.text)
     for topic in set(erasure.topics) - world.expired:
         announced = re.search(rf'would lose (\d+) of \d+ events? in the log of {topic}\b', preview.out)
         count = sum(event.topic == topic for event in named)
@@ -61,7 +68,7 @@ def erase_person(world, field, card, kill):
     erase(world, Erasure(('doors',), field, (f'holder-{card}' if field == 'person' else str(card),)), kill=kill)
 
 
-@act(weight=1, cards=itertools.combinations(('4711', '0004711', '4712'), 2), kill=MISHAPS)
+@act(weight=1, cards=itertools.combinations(('4711', '0004711', '4712', NOBODYS_CARD), 2), kill=MISHAPS)
 def erase_list_of_cards(world, cards, kill):
     erase(world, Erasure(('doors',), 'card', cards), kill=kill)
 
@@ -93,7 +100,13 @@ def erase_until_ambiguous_date(world, card):
     world.refuses('a date is refused where the zones differ', *words, '--yes')
 
 
-@act(weight=0.5, site=ZONES, kill=MISHAPS)
+@act(weight=0.5, conditions=(('card=4711', 'card=4712'), ('site=nyc', 'key=ams/front'), ('site=ams', 'key=ams/*')))
+def erase_by_impossible_conditions(world, conditions):
+    words = 'erase', 'doors', '--where', conditions[0], '--where', conditions[1], '--root', world.root, '--yes'
+    world.refuses('conditions that no event can meet are refused', *words)
+
+
+@act(weight=0.5, site=FIRST_SITES, kill=MISHAPS)
 def erase_site(world, site, kill):
     erasure = Erasure(EVENT_TOPICS, 'site', (site,))
     named_by(world, erasure)

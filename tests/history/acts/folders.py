@@ -1,9 +1,13 @@
 """Edits of the folder, each with its plan."""
 
+import shutil
+
+from procs import write_text
+
 from tests.history.acts.common import PAST, act, days_ago, require, site_of
 from tests.history.acts.sites import enter, read_meters
 from tests.history.acts.tables import recompute
-from tests.history.folder import METERS
+from tests.history.folder import DIVIDING_QUERY, METERS
 from tests.history.model import FOREVER, ZONES, midnight_before, ms
 from tests.history.world import expect, now_ms
 
@@ -92,6 +96,18 @@ def add_days_of_each_site(world):
     add_query(world, 'local')
 
 
+@act(weight=0.7, when=PAST)
+def add_site(world, when):
+    """Its events get the days of its own zone. No rollback takes it from sites.csv."""
+    require('blr' not in world.sites)
+    if 'local' not in world.model.folder.queries:
+        add_days_of_each_site(world)
+    world.listed_sites.append('blr')
+    change_tenant(world, 'blr/flat-2', 'Cedar')
+    world.start_listed_sites()
+    read_meters(world, ['blr/flat-2'], when)
+
+
 @act(weight=1, topic=('monthly', 'visits', 'local'))
 def remove_query(world, topic):
     apply(world, with_query(world, topic, None))
@@ -131,6 +147,34 @@ def plan_edit_of_select(world):
     world.bring_all_up()
     plan = world.attempt('plan', world.write_folder(world.model.folder.but(fee=7)), '--root', world.root)
     expect(plan.code == 3 and 'edgelog recompute' in plan.text, 'plan says how past results can follow an edit', plan.text)
+
+
+@act(weight=0.7, mistake=('division', 'misplaced file', 'other team'))
+def apply_wrong_folder(world, mistake):
+    """Even with --yes, nothing changes: not the tenants, which the folder also edits, and no job."""
+    world.bring_all_up()
+    path = world.write_folder(world.model.folder.but(tenants=dict.fromkeys(METERS, 'Wrong')))
+    if mistake == 'other team':
+        shutil.rmtree(path)
+    file, text, reason = {
+        'division': ('queries/mean.toml', DIVIDING_QUERY, 'drops the fraction'),
+        'misplaced file': ('team/rules.toml', '', 'team/rules.toml'),
+        'other team': ('topics.toml', '[freezers]\n', 'shares no job or topic'),
+    }[mistake]
+    write_text(path / file, text)
+    world.refuses('apply refuses a wrong folder', 'apply', path, '--root', world.root, '--yes', reason=reason)
+    check_after_apply(world, (world.write_folder(world.model.folder), '--root', world.root, '--json'))
+
+
+@act(weight=0.5)
+def plan_folder_from_windows(world):
+    """Line ends, a byte order mark and hidden files make no difference."""
+    world.bring_all_up()
+    path = world.write_folder(world.model.folder)
+    for file in [*path.rglob('*.toml'), *path.rglob('*.csv')]:
+        file.write_text(file.read_text(), encoding='utf-8-sig', newline='\r\n')
+    write_text(path / 'queries/.#bills.toml', 'no query')
+    check_after_apply(world, (path, '--root', world.root, '--json'))
 
 
 @act(weight=0.7, days=(3, 30))

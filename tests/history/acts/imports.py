@@ -21,14 +21,16 @@ from tests.history.acts.common import (
     site_of,
     time_ms,
 )
+from tests.history.acts.mishaps import stop
 from tests.history.folder import METERS
 from tests.history.readers import expect_gone, settle
-from tests.history.world import expect
+from tests.history.world import expect, now_ms
 
 
 def csv_file(world, events):
-    rows = [f'{event.key.partition("/")[2]},{event.time_ms},{event.n},{event.fields["used"]}\n' for event in events]
-    return write_text(world.folder / f'import-{events[0].n}.csv', 'device,time,n,used\n' + ''.join(rows))
+    """The column card is empty. `--drop` needs it, where a replayed reading has that field."""
+    rows = [f'{event.key.partition("/")[2]},{event.time_ms},{event.n},{event.fields["used"]},\n' for event in events]
+    return write_text(world.folder / f'import-{events[0].n}.csv', 'device,time,n,used,card\n' + ''.join(rows))
 
 
 @act(weight=3, meter=METERS, times=itertools.combinations(PAST, 2))
@@ -51,6 +53,14 @@ def import_file(world, meter, times):
 def import_again(world, name):
     if name in world.imports:
         world.performs(*world.imports[name], '--anyway', '--yes')  # Some of its rows may have been erased since.
+
+
+@act(weight=0.5)
+def import_what_nothing_keeps(world):
+    world.edgelog('topic', 'create', 'water', '--if-absent')
+    file = csv_file(world, [world.event('energy', METERS[0], *days_ago(world, 35))])
+    words = 'import', file, '--site', 'ams', '--topic', 'water', '--yes'
+    world.refuses('an import that nothing would keep stops', *words, reason='nothing would keep')
 
 
 @act(weight=2, which=range(3), kill=MISHAPS)
@@ -81,10 +91,20 @@ def correct_readings_in_sql(world, meter, days, kill, after):
     require(stored)
     world.bring_all_up()
     settle(world)
-    sql = f"SELECT device, event_time, n + {shift} AS n, used * 2 AS used FROM energy WHERE key = '{meter}'"
+    sql = f"SELECT device, event_time, n + {shift} AS n, used * 2 AS used, NULL AS card FROM energy WHERE key = '{meter}'"
     exported = world.edgelog('query', sql, *period_words(from_ms, to_ms), '--zone', 'UTC', '--csv')
     events = [replace(each, n=each.n + shift, fields={'used': each.fields['used'] * 2}, source='replacement') for each in stored]
     replace_by(world, write_text(world.folder / f'corrected-{shift}.csv', exported.out), events, kill, after)
+
+
+@act(weight=0.5, meter=METERS)
+def replace_undelivered_readings(world, meter):
+    ready_for_command(world)
+    stop(world, 'gateway')
+    world.send(reading := world.event('energy', meter, now_ms()))
+    file = csv_file(world, [world.event('energy', meter, reading.time_ms)])
+    words = 'import', file, '--site', reading.site, '--topic', 'energy', '--replace', '--yes'
+    world.refuses('a period that the site has not delivered is not replaced', *words, reason='deliver')
 
 
 def replace_by(world, file, events, kill, after):
@@ -92,7 +112,7 @@ def replace_by(world, file, events, kill, after):
     ready_for_command(world)
     words = 'import', file, '--site', events[0].site, '--topic', 'energy', '--replace'
     if any('card' in event.fields for event in replaced):
-        world.refuses('a replacement that lacks a stored field is refused', *words, '--yes')
+        world.refuses('a replacement that lacks a stored field is refused', *words, '--yes', reason='the field card')
         words += '--drop', 'card'
     if any(map(world.model.is_erased_history, events)):
         world.refuses('a replacement by erased history is refused', *words, '--yes')
@@ -124,3 +144,11 @@ def replay_letters(world):
     world.model.replay()
     until = datetime.now(UTC).isoformat(timespec='milliseconds')
     world.repeat_after_restore(lambda world: world.performs(*words, '--to', until))
+
+
+@act(weight=1.5)
+def replay_with_wrong_mapping_first(world):
+    require(world.model.letters)
+    ready_for_command(world)
+    world.performs('replay', '--mapping', write_text(world.folder / 'wrong.toml', folder.IGNORING_MAPPING), '--yes')
+    replay_letters(world)

@@ -60,7 +60,7 @@ def kill(world, program):
 
 @act(weight=1.5, program=SERVICES)
 def stop(world, program):
-    """It stays down until a command needs it. Without the gateway, both sites are offline."""
+    """It stays down until a command needs it. Without the gateway, all sites are offline."""
     require(program not in world.down)
     if program == 'gateway':
         world.await_delivery()

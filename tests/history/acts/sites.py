@@ -4,7 +4,7 @@ import itertools
 
 from tests.history.acts.common import CARDS, WHEN, act, site_of, time_ms
 from tests.history.folder import METERS
-from tests.history.model import ZONES
+from tests.history.model import FIRST_SITES
 from tests.history.world import now_ms
 
 
@@ -18,13 +18,13 @@ def badge(world, site, card, at):
     return world.event('doors', f'{site}/front', at, card=card, person=f'holder-{card}')
 
 
-@act(weight=8, site=ZONES, cards=[*zip(CARDS), *itertools.permutations(CARDS, 2)], when=WHEN)
+@act(weight=8, site=FIRST_SITES, cards=[*zip(CARDS), *itertools.permutations(CARDS, 2)], when=WHEN)
 def enter(world, site, cards, when):
     at = time_ms(world, site, when)
     world.send(*(badge(world, site, card, at) for card in cards), world.event('doors', f'{site}/front', at, opened=True))
 
 
-@act(weight=1.5, site=ZONES)
+@act(weight=1.5, site=FIRST_SITES)
 def break_in(world, site):
     door = f'{site}/back-{len(world.model.alarms)}'
     world.send(world.event('doors', door, now_ms(), opened=True))

@@ -15,12 +15,12 @@ from tests.history.acts.common import (
     require,
 )
 from tests.history.folder import JOINING, METERS
-from tests.history.model import FOREVER, ZONES
+from tests.history.model import FIRST_SITES, FOREVER
 from tests.history.readers import settle
 from tests.history.world import expect, now_ms
 
 
-@act(weight=3, site=ZONES, cents=(10, 50, 70))
+@act(weight=3, site=FIRST_SITES, cents=(10, 50, 70))
 def change_price(world, site, cents):
     world.await_end_of_windows()
     record = {'key': site, 'value': json.dumps({'cents': cents}), 'timestamp': now_ms()}
@@ -46,7 +46,8 @@ def backdate(world, table, key, period, kill=None):
         words = *recompute_words(world, topic, *period), '--table', f'{table}={key}'
         preview, count = world.edgelog(*words, '--dry-run'), len({row[:2] for row in rows})
         announced = re.search(r'would change (\d+) results?, add (\d+) and retract (\d+)', preview.text)
-        is_exact = abs(sum(map(int, announced.groups() if announced else ())) - count) <= len(after.unsure_results(topic))
+        unsure = set(after.rows(topic, time_ms := now_ms())) - set(after.least_rows(topic, time_ms))
+        is_exact = abs(sum(map(int, announced.groups() if announced else ())) - count) <= len(unsure)
         expect(is_exact, "a recomputation's preview counts its results", f'not {count}:\n{preview.text}')
         interrupt(world, words, kill if rows else None, topic)
         world.performs(*words, '--yes')
@@ -64,6 +65,6 @@ def backdate_tenant(world, meter, days, kill):
     backdate(world, 'tenants', meter, days_ago(world, *days), kill)
 
 
-@act(weight=1.5, site=ZONES, days=itertools.combinations((40, 35, 3, 1), 2), kill=MISHAPS)
+@act(weight=1.5, site=FIRST_SITES, days=itertools.combinations((40, 35, 3, 1), 2), kill=MISHAPS)
 def backdate_price(world, site, days, kill):
     backdate(world, 'prices', site, days_ago(world, *days), kill)
