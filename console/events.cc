@@ -361,6 +361,7 @@ Status write_series(Document& out, Visit& visit, Cluster& cluster) {
       out.put("key", key);
       describe(out, all.at(key));
     });
+  if (reading.has_corrections()) out.put("corrects", true);
   out.put("end", cursors.of(ranges, &Range::to));
   return put_progress(out, visit, cursors, look_back, before, ranges, &Range::from);
 }

@@ -1199,6 +1199,7 @@ components:
         - type: object
           properties:
             series: {type: array, items: {$ref: '#/components/schemas/Series'}}
+            corrects: {type: boolean, description: 'A query has replaced results. If earlier steps gave points, start again.'}
     Reading:
       type: object
       required: [name, value, key, field, topic, time_ms, event_ms]

@@ -97,6 +97,13 @@ async function readOn(tracks, ask, period) {
   const [{ key, field, cursor }] = tracks,
     devices = tracks.length > 1 ? { keys: tracks.map((track) => track.key).join('\n') } : { key };
   const step = await ask({ ...devices, field, cursor, step_ms: Math.max(...tracks.map((track) => track.step_ms)), ...period });
+  // A point cannot give up a result that a query has replaced since.
+  if (step.corrects && cursor && tracks.some((track) => track.points.length || track.before)) {
+    const again = tracks.map((track) => ({ ...track, points: [], before: undefined, cursor: undefined }));
+    await readOn(again, ask, period);
+    for (const [i, track] of tracks.entries()) Object.assign(track, again[i]);
+    return;
+  }
   tracks.forEach((track, i) => {
     addPoints(track, step.series?.[i] ?? step, period);
     Object.assign(track, { cursor: step.next || step.end, remaining: step.remaining, scanned: track.scanned + step.scanned });

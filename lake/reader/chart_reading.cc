@@ -1,9 +1,12 @@
 #include "lake/reader/chart_reading.h"
 
 #include "lake/reader/numbers.h"
+#include "ops/model/happened.h"
 
 namespace edgelog::ops {
 namespace {
+
+constexpr std::size_t charted_result_bytes_max = 128 << 20, charted_result_overhead_bytes = 150;
 
 // The chart of one device also lists its other fields.
 Result<History> read_archive(Cluster& cluster, const Search& search, Prefer prefer, SeriesByKey& series) {
@@ -42,7 +45,37 @@ Status ChartReading::begin(std::vector<Range>& ranges) {
 
 void ChartReading::add(const EventView& event) {
   const auto found = series_.find(event.key());
-  if (found != series_.end() && search_.matches(event)) found->second.add(event);
+  if (found == series_.end()) return;
+  if (const auto result = text::read_result(event.value(), [&](const char* name) { return event.header(name); }))
+    add_result(event, found->first, *result);
+  else if (search_.matches(event))
+    found->second.add(event);
+}
+
+// A correction also replaces a result if it lacks the text that is searched for.
+void ChartReading::add_result(const EventView& event, std::string_view key,
+                              const text::WindowResult<std::string_view>& result) {
+  const Filter without_text{
+      search_.filter.key, search_.filter.whole_key, {}, search_.filter.from_ms, search_.filter.to_ms};
+  if (!without_text.matches(event) || (search_.also && !search_.also(event))) return;
+  has_corrections_ |= result.retracted || result.replaces > 0 || !event.header(text::correction_header).empty();
+  std::vector<ResultRow>& rows = results_[{result.window_ms, key, std::string(result.query)}];
+  if (result.row == 0) {
+    for (const ResultRow& row : rows) result_bytes_ -= row.value.size();
+    rows.clear();
+  }
+  if (result.retracted || !search_.filter.matches(event)) return;
+  rows.push_back({when_happened(event).at_ms, std::string(event.value())});
+  result_bytes_ += event.value().size();
+}
+
+void ChartReading::chart_results() {
+  for (const auto& [place, rows] : std::exchange(results_, {}))
+    for (const ResultRow& row : rows) {
+      EventView event{.partition = PartitionIndex{0}, .time_ms = row.happened_ms, .record = {}};
+      event.record.value = as_bytes(row.value);
+      series_.find(std::get<std::string_view>(place))->second.add(event);
+    }
 }
 
 // The search keeps no event, so it sees each row once.
@@ -74,10 +107,21 @@ Status ChartReading::read_records(Range& range) {
   return Ok{};
 }
 
+Status ChartReading::read_range(Range& range, Instant deadline) {
+  while (range.size() > 0 && (!results_.empty() || io::boottime_now() < deadline)) {
+    TRY(range.from < look_back_.end(range.partition) ? read_rows(range) : read_records(range));
+    if (result_bytes_ + results_.size() * charted_result_overhead_bytes > charted_result_bytes_max)
+      return Error{Code::invalid, "This period has too many results for a chart. Choose a shorter one."};
+  }
+  return Ok{};
+}
+
+// The rows that a restore has taken from the log come first, since the log may correct them.
 Status ChartReading::read_until(std::vector<Range>& ranges, Instant deadline) {
-  for (Range& range : ranges)
-    while (range.size() > 0 && io::boottime_now() < deadline)
-      TRY(range.from < look_back_.end(range.partition) ? read_rows(range) : read_records(range));
+  for (const bool lost : {true, false})
+    for (Range& range : ranges)
+      if (is_lost(range.partition) == lost) TRY(read_range(range, deadline));
+  chart_results();
   return Ok{};
 }
 

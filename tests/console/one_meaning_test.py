@@ -28,11 +28,33 @@ def console(opened_world):  # noqa: ARG001
 
 
 def check_in_node(*words):
-    subprocess.run(['node', harness.ROOT / 'tests/console/web_logic.mjs', *words], check=True)
+    command = ['node', harness.ROOT / 'tests/console/web_logic.mjs', *words]
+    return subprocess.run(command, check=True, stdout=subprocess.PIPE, text=True).stdout
 
 
 def test_last_night_has_ended_or_passed_midnight_and_a_link_keeps_its_instants():
     check_in_node('periods')
+
+
+def test_a_chart_of_results_has_the_last_correction_of_each_also_while_it_follows():
+    def result(hour, fields, **headers):
+        value = json.dumps({'window_start_ms': hour * HOUR, **fields}, separators=(',', ':'))
+        named = {f'edgelog.{name}': str(text) for name, text in {'query': 'q', **headers}.items()}
+        return {'key': 'a/1', 'timestamp': hour * HOUR, 'value': value, 'headers': named}
+
+    def follow(track, wanted):
+        track = check_in_node('follow', world.console.url, track)
+        assert {point['at_ms'] // HOUR: (point['count'], point['mean']) for point in json.loads(track)['points']} == wanted
+        return track
+
+    first = [result(1, {'n': 10}), result(2, {'n': 20}), result(3, {'n': 1}), result(3, {'n': 3}, row=1)]
+    world.topic('corrected', [*first, result(1, {'n': 12}, replaces=1), result(2, {'n': 40}, query='other')])
+    track = follow('', {1: (1, 12), 2: (2, 30), 3: (2, 2)})
+    assert world.api('topics/corrected/series', key='a/1', field='n', text='"n":10')['points'] == []
+    world.produce('corrected', [result(4, {'n': 4})])
+    track = follow(track, {1: (1, 12), 2: (2, 30), 3: (2, 2), 4: (1, 4)})
+    world.produce('corrected', [result(1, {'retracted': True}, replaces=1), result(3, {'n': 5}, replaces=2)])
+    follow(track, {2: (2, 30), 3: (1, 5), 4: (1, 4)})
 
 
 def test_no_line_crosses_a_gap_that_is_wider_than_two_pixels_at_any_zoom():

@@ -5,6 +5,11 @@ const storage = { getItem: () => null };
 Object.assign(globalThis, { addEventListener() {}, sessionStorage: storage, localStorage: storage });
 const load = (name) => import(`../../console/web/${name}.js`);
 const iso = (ms) => new Date(ms).toISOString().slice(5, 16);
+const askFor = (url, topic) => async (query) => {
+  const given = new URLSearchParams(Object.entries(query).filter(([, value]) => value));
+  // On a busy machine, the console may close an idle connection just as it is used again.
+  return (await fetch(`${url}/api/v1/topics/${topic}/series?${given}`, { headers: { connection: 'close' } })).json();
+};
 
 async function periods() {
   const { periodId, periodOf, periodParts } = await load('period');
@@ -30,11 +35,7 @@ async function charts(url, told) {
     { gaps, pace_ms, end_ms } = JSON.parse(told),
     pixels = 1200,
     live = { site: 'logged', state: 'ok', last_ms: end_ms, silent_after_ms: 3 * pace_ms, values: [] };
-  const ask = async (query) => {
-    const given = new URLSearchParams(Object.entries(query).filter(([, value]) => value));
-    // On a busy machine, the console may close an idle connection just as it is used again.
-    return (await fetch(`${url}/api/v1/topics/gappy/series?${given}`, { headers: { connection: 'close' } })).json();
-  };
+  const ask = askFor(url, 'gappy');
   let checked = 0;
   for (const [key, own] of Object.entries(gaps))
     for (const days of [1, 7, 30, 90, 365])
@@ -65,4 +66,12 @@ async function charts(url, told) {
   assert.ok(checked > 100, `only ${checked} gaps were wide enough`);
 }
 
-await { periods, charts }[process.argv[2]](...process.argv.slice(3));
+// Reads on from where `stored` has stopped, and prints the track.
+async function follow(url, stored) {
+  const { newTrack, readStep } = await load('tracks'),
+    track = stored ? JSON.parse(stored) : newTrack('corrected', 'a/1', 'n');
+  while (await readStep([track], askFor(url, 'corrected'), {}));
+  console.log(JSON.stringify(track));
+}
+
+await { periods, charts, follow }[process.argv[2]](...process.argv.slice(3));
