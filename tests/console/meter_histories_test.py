@@ -210,9 +210,8 @@ def buildings():
 
 
 def published():
-    return {
-        json.loads(row)['key'] for row in estate.run('consume', 'edgelog.undone', '--from', 'start', '--json').stdout.splitlines()
-    }
+    rows = estate.run('consume', 'edgelog.undone', '--from', 'start', '--json').stdout.splitlines()
+    return {key for row in rows if (key := json.loads(row)['key']).count('/') == 2}
 
 
 def months(site, **query):

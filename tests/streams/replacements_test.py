@@ -13,6 +13,7 @@ BILLS = """SELECT t.key, sum(consumption(energy_wh) * price) AS n FROM t JOIN pr
            GROUP BY t.key HAVING n > 0"""
 FIELDS = 'from.t.energy_wh = "number"'
 FIRST, SECOND = TODAY - 4 * DAY, TODAY - 3 * DAY
+KEY = '/meter/' + hashlib.sha256(b't/energy_wh/ams/1').hexdigest()[:16]
 REPLACED = {'replaced_ms': SECOND + HOUR, 'old_last': 150, 'new_first': 5000}
 
 
@@ -22,15 +23,14 @@ class Replacements(live.TestCase):
         super().setUp()
         self.stage = self.open_stage(self.open_log())
         self.stage.topic('t')
-        self.stage.topic('edgelog.undone', **{'cleanup.policy': 'compact'})
+        self.stage.topic('edgelog.undone', **{'cleanup.policy': 'compact,delete'})
         times = FIRST + HOUR, FIRST + 2 * HOUR, SECOND + 2 * HOUR
         for at, replaced, other in zip(times, (100, 110, 5020), (10, 11, 13), strict=True):
             self.stage.send('t', {'energy_wh': replaced}, at, key='ams/1')
             self.stage.send('t', {'energy_wh': other}, at, key='ams/2')
 
     def record(self, *replaced: dict[str, int]) -> None:
-        key = '/meter/' + hashlib.sha256(b't/energy_wh/ams/1').hexdigest()[:16]
-        self.stage.send('edgelog.undone', {'v': 1, 'topic': 't', 'replaced': replaced} if replaced else None, key=key)
+        self.stage.send('edgelog.undone', {'v': 1, 'topic': 't', 'replaced': replaced} if replaced else None, key=KEY)
         self.stage.flush()
 
     def set_price(self, price: int) -> None:
@@ -111,6 +111,19 @@ class Replacements(live.TestCase):
         instance.start()
         await_step(4910)
         self.assertEqual(days.marks[4:], [{'edgelog.again'}] * 2)
+
+    def test_a_query_that_was_stopped_follows_a_removal_although_compaction_has_taken_the_replacement(self) -> None:
+        self.record(REPLACED)
+        self.stage.query('days', USE, FIELDS, 'window = "1d"')
+        instance, days = self.stage.start(), Marked(self.stage, 'days')
+        eventually(days.sums, self.days(60), 60)
+        instance.stop()
+        at = REPLACED['replaced_ms']
+        self.stage.send('edgelog.undone', {'v': 1, 'topic': 't', 'replaced': [{'replaced_ms': at}]}, key=f'{KEY}/{at}')
+        self.record()
+        self.stage.delete_records('edgelog.undone', 1)
+        instance.start()
+        eventually(days.sums, self.days(4910), 60)
 
     def test_removing_a_misdated_replacement_corrects_the_day_of_its_jump(self) -> None:
         for hour, wh in ((3, 200_020), (4, 200_030)):
