@@ -217,6 +217,7 @@ class Installation:
                 {
                     **self.kafka,
                     'group.id': 'test-reader',
+                    'auto.offset.reset': 'earliest',  # librdkafka remembers a start that retention may have moved.
                     'enable.auto.commit': False,
                     'enable.partition.eof': True,
                     'fetch.wait.max.ms': 10,
