@@ -8,9 +8,12 @@ from confluent_kafka import Consumer, KafkaException
 
 brokers, topic, file = sys.argv[1:]
 database = sqlite3.connect(file)
-database.execute('CREATE TABLE IF NOT EXISTS results (key, start_ms, row, value, PRIMARY KEY (key, start_ms, row))')
+database.execute('CREATE TABLE IF NOT EXISTS results (query, key, start_ms, row, value, PRIMARY KEY (query, key, start_ms, row))')
+# Each file has a group of its own, so a new one is filled from the start.
+database.execute("CREATE TABLE IF NOT EXISTS reader AS SELECT 'analyst-' || hex(randomblob(4)) AS name")
+(group,) = database.execute('SELECT name FROM reader').fetchone()
 consumer = Consumer({
-    'bootstrap.servers': brokers, 'group.id': f'analyst-{topic}', 'auto.offset.reset': 'earliest',
+    'bootstrap.servers': brokers, 'group.id': group, 'auto.offset.reset': 'earliest',
     'isolation.level': 'read_committed', 'enable.auto.offset.store': False})  # fmt: skip
 consumer.subscribe([topic])
 while True:
@@ -18,12 +21,12 @@ while True:
         continue
     if record.error():
         raise KafkaException(record.error())
-    result = json.loads(record.value())
-    place = (record.key() or b'').decode(), result['window_start_ms']
-    row = int(dict(record.headers() or []).get('edgelog.row', 0))
+    result, headers = json.loads(record.value()), dict(record.headers())
+    place = headers['edgelog.query'].decode(), (record.key() or b'').decode(), result['window_start_ms']
+    row = int(headers.get('edgelog.row', 0))
     with database:
-        if row == 0:  # It replaces all earlier rows of its key and window.
-            database.execute('DELETE FROM results WHERE key = ? AND start_ms = ?', place)
+        if row == 0:  # It replaces all earlier rows of its query, key and window.
+            database.execute('DELETE FROM results WHERE query = ? AND key = ? AND start_ms = ?', place)
         if not result.get('retracted'):
-            database.execute('REPLACE INTO results VALUES (?, ?, ?, ?)', (*place, row, json.dumps(result)))
+            database.execute('REPLACE INTO results VALUES (?, ?, ?, ?, ?)', (*place, row, json.dumps(result)))
     consumer.store_offsets(record)

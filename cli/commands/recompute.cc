@@ -181,6 +181,19 @@ class RecomputeCommand {
                     name_, tables_topic_of(name_))};
   }
 
+  // A query has one request at a time, and no task answers one that another command has replaced.
+  Status check_is_own_request(Follower& requests) {
+    const Reader::Visit take = [&](const EventView& record) {
+      if (record.key() == recompute_key(name_)) is_replaced_ = record.value() != encode(request_);
+      return true;
+    };
+    TRY(call_.cluster().retrying([&] { return requests.read_on(take); }));
+    if (!is_replaced_) return Ok{};
+    return Error{Code::io, fmt::format("another `edgelog recompute` of the query {} has begun; repeat this command "
+                                       "when that has ended",
+                                       name_)};
+  }
+
   // By task.
   Result<std::map<std::string, RecomputeAnswer>> await_answers(std::string_view purpose) {
     Cluster& cluster = call_.cluster();
@@ -191,11 +204,12 @@ class RecomputeCommand {
         answers[std::string(record.key())] = std::move(*answer);
       return true;
     };
-    Follower follower(cluster, tables_topic_of(name_));
+    Follower follower(cluster, tables_topic_of(name_)), requests(cluster, undone_topic);
     const Instant deadline = io::boottime_now() + wait_;
     for (Instant last_seen = io::boottime_now();; cluster.pause(recompute_poll_period)) {
       TRY(cluster.retrying([&] { return cluster.refresh(); }));
       TRY(cluster.retrying([&] { return follower.read_on(take); }));
+      TRY(check_is_own_request(requests));
       if (std::ssize(answers) >= query_.tasks) return answers;
       TRY(check_waiting(deadline, last_seen));
       show_progress(fmt::format("Waiting for the query {} {}", name_, purpose));
@@ -208,7 +222,7 @@ class RecomputeCommand {
     request_.expires_ms = request_.id + to_millis(wait_);
     TRY(put(undone_topic, recompute_key(name_), encode(request_)));
     auto answers = await_answers(purpose);
-    TRY(put(undone_topic, recompute_key(name_), std::nullopt));
+    if (!is_replaced_) TRY(put(undone_topic, recompute_key(name_), std::nullopt));
     TRY(answers);
     for (const auto& [task, answer] : *answers) TRY(put(tables_topic_of(name_), task, std::nullopt));
     RecomputeAnswer all{.seal = answers->begin()->second.seal};
@@ -316,6 +330,7 @@ class RecomputeCommand {
   Duration wait_{};
   RecomputedQuery query_;
   RecomputeRequest request_;
+  bool is_replaced_ = false;
 };
 
 Status run_recompute(Call& call) { return RecomputeCommand(call).run(); }

@@ -99,14 +99,15 @@ Millis Retention::untouched_before(const Engine& engine, const LakePass* tables)
 // A sink may still have a result that its topic has lost, and a smaller one must not replace it there.
 Result<Expiry> Retention::expiry(const Engine& engine) {
   TRY(complete_from(engine, Duration{}));
-  if (expiry_.deleted_until.empty()) return expiry_;
   const auto places = TAKE(reader_->partitions(task_.query.to));
   const auto starts = TAKE(offsets_from(*reader_, places, no_time));
   const auto policy = TAKE(retention_policy(*reader_, task_.query.to, task_.environment.kafka));
   const Millis now = io::wall_now().value(), age = policy.age_max.value_or(end_of_time);
   Millis& from = expiry_.results_from;
-  if (std::ranges::any_of(starts, [](const auto& start) { return start.second > 0; }))
-    from = std::max(from, policy.by_age_only && age != end_of_time ? now - age : now);
+  if (std::ranges::any_of(starts, [](const auto& start) { return start.second > 0; })) {
+    const Millis by_age = std::max(age == end_of_time ? no_time : now - age, undone_.results_expired_until());
+    from = std::max(from, policy.by_age_only && by_age != no_time ? by_age : now);
+  }
   if (policy.compaction_lag) from = std::max(from, now - *policy.compaction_lag);
   return expiry_;
 }

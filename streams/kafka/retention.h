@@ -8,6 +8,7 @@
 #include "streams/engine/engine.h"
 #include "streams/engine/site_histories.h"
 #include "streams/kafka/assignment.h"
+#include "streams/kafka/undone_list.h"
 #include "streams/lake/lake.h"
 #include "streams/query/admission.h"
 
@@ -25,7 +26,7 @@ Result<Millis> newest_deleted(KafkaReader& reader, const Assignment& task, const
 
 class Retention {
  public:
-  explicit Retention(const Assignment& task) : task_(task) {}
+  Retention(const Assignment& task, const UndoneList& undone) : task_(task), undone_(undone) {}
 
   // May give an answer that is up to `age_max` old. no_time: nothing was deleted.
   Result<Millis> complete_from(const Engine& engine, Duration age_max);
@@ -46,6 +47,7 @@ class Retention {
   Status allow_for_compaction(Millis ahead);
 
   const Assignment& task_;
+  const UndoneList& undone_;
   std::unique_ptr<KafkaReader> reader_;  // opened on first use
   Positions log_starts_;                 // that expiry_ accounts for
   Expiry expiry_;

@@ -4,9 +4,11 @@
 #include <set>
 
 #include "common/io/loop.h"
+#include "common/json/object.h"
 #include "common/meter/running_counter.h"
 #include "common/text/iso8601.h"
 #include "common/uplink/names.h"
+#include "ops/kafka/undone.h"
 #include "ops/kafka/undone_entries.h"
 
 namespace edgelog::streams {
@@ -108,9 +110,15 @@ void UndoneList::take_recomputation(const Record& record) {
     recomputation_ = {record.offset, std::move(*request)};
 }
 
+void UndoneList::take_expiry_mark(const Record& record) {
+  const auto mark = json::Object::parse(record.value.value_or(""));
+  results_expired_until_ = mark && mark->integer("until_ms") > 0 ? mark->integer("until_ms") : no_time;
+}
+
 void UndoneList::take(const Record& record) {
   using enum ops::UndoneEntry::Kind;
   if (record.key == ops::recompute_key(query_.name)) return take_recomputation(record);
+  if (record.key == ops::expiry_mark_prefix + query_.to) return take_expiry_mark(record);
   if (const auto listed = ops::parse_replacements(record.key.value_or(""), record.value.value_or("")))
     return take_replacements(record, *listed);
   const ops::UndoneEntry entry = ops::parse_undone_entry(record.key.value_or(""), record.value.value_or(""));

@@ -59,6 +59,8 @@ class UndoneList {
   std::vector<Change> take_changes();
   // Whether `edgelog replay` may have listed records for this query.
   bool has_replays() const { return has_replays_; }
+  // An earlier, shorter retention of the result topic has deleted results before this time.
+  Millis results_expired_until() const { return results_expired_until_; }
 
   // The request of `edgelog recompute` for this query, if the list has one.
   struct Recomputation {
@@ -85,6 +87,7 @@ class UndoneList {
   void take(const Record& record);
   void take_replacements(const Record& record, const ops::ListedReplacements& listed);
   void take_recomputation(const Record& record);
+  void take_expiry_mark(const Record& record);
   bool concerns(const std::string& topic) const;
 
   const KafkaSettings& kafka_;
@@ -92,6 +95,7 @@ class UndoneList {
   rdkafka::Follower topic_{name, stall_max, [this] { was_replaced_ = true; }};
   bool was_replaced_ = false, exists_ = false, has_replays_ = false;
   std::optional<Recomputation> recomputation_;
+  Millis results_expired_until_ = no_time;
   Instant next_read_{};
   std::map<Place, ErasedOffsets> erased_;
   std::map<std::uint32_t, std::int64_t> imports_;  // by the bits of a producer id that stem from the import's id

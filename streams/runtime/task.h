@@ -30,8 +30,8 @@ class Task {
         progress_(progress),
         stop_(stop),
         lake_(task.environment.kafka, task.query),
-        retention_(task),
-        undone_(task.environment.kafka, task.query) {}
+        undone_(task.environment.kafka, task.query),
+        retention_(task, undone_) {}
 
   // It also ends, without an error, when a pass over a backlog is over, or when it has rows that were taken back.
   Status run(const Report& report);
@@ -86,8 +86,8 @@ class Task {
   std::optional<TableVersions> versions_;
   std::deque<TableFeed> tables_;
   Lake lake_;
-  Retention retention_;
   UndoneList undone_;
+  Retention retention_;
   std::optional<PastChanges> changes_;
   std::optional<Evaluator> evaluator_;
   std::optional<DoubtReports> doubts_;

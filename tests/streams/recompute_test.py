@@ -2,6 +2,7 @@
 
 import contextlib
 import json
+import signal
 import sqlite3
 import sys
 
@@ -19,6 +20,12 @@ FILE = 'tables.rooms = "rooms.csv"'
 
 def bills(*amounts):
     return {(tenant, DAYS[day]): n for tenant, day, n in amounts}
+
+
+def copied(file):
+    with contextlib.closing(sqlite3.connect(file)) as database, contextlib.suppress(sqlite3.OperationalError):
+        rows = database.execute('SELECT key, start_ms, value FROM results')
+        return sorted(((key, at), json.loads(value)['n']) for key, at, value in rows)
 
 
 class Versions(live.TestCase):
@@ -59,6 +66,9 @@ class Versions(live.TestCase):
 
     def recompute(self, *flags, code=0):
         return self.edgelog('recompute', 'bills', *flags, code=code)
+
+    def start_reader(self, file):
+        return self.start('reader', sys.executable, harness.ROOT / 'examples/read_results.py', self.stage.brokers, 'bills', file)
 
     def stored_tenants(self):
         newest, consumer = {}, self.stage.results('edgelog.tables.bills').consumer
@@ -107,7 +117,7 @@ class Versions(live.TestCase):
         self.let('ams/1,Alder', 'rio/1,Birch')
         self.start_bills(FILE, 'split = true')
         totals, copy = Marked(self.stage, 'total'), self.folder / 'copy.db'
-        self.start('reader', sys.executable, harness.ROOT / 'examples/read_results.py', self.stage.brokers, 'bills', copy)
+        self.start_reader(copy)
         eventually(totals.sums, {('', at): 2 for at in DAYS})
         self.let('ams/1,Cedar', 'rio/1,Birch')
         self.declare(BILLS.format(10) + " HAVING tenant <> 'Birch'", FILE, 'split = true')
@@ -123,16 +133,55 @@ class Versions(live.TestCase):
             self.assertEqual(self.found.sums(), bills(('Alder', 0, 10), ('Alder', 1, 1), ('Birch', 1, 1)))
             self.assertEqual(totals.sums(), {('', DAYS[0]): 10, ('', DAYS[1]): 2})
         self.assertEqual({frozenset(marks) for marks in totals.marks[2:]}, {frozenset({'edgelog.again'})})
-
-        def copied():
-            with contextlib.closing(sqlite3.connect(copy)) as database, contextlib.suppress(sqlite3.OperationalError):
-                return {(key, at): json.loads(value)['n'] for key, at, _, value in database.execute('SELECT * FROM results')}
-
-        eventually(copied, self.found.sums())
+        eventually(lambda: copied(copy), sorted(self.found.sums().items()))
         self.assertIn('without windows', self.edgelog('recompute', 'copy', '--from', '1d', code=1))
         self.stage.delete_records('t', 1)
         self.assertIn('keep their results', self.recompute('--from', 'start', '--yes', code=1))
         self.assertEqual(self.found.sums(), bills(('Alder', 0, 10), ('Alder', 1, 10)))
+
+    def test_the_manuals_consumer_keeps_the_results_of_two_queries_and_fills_a_new_file_from_the_start(self):
+        for name, factor in (('bills', 1), ('tenfold', 10)):
+            sql = f'SELECT key, sum(n) * {factor} AS n FROM t GROUP BY key'
+            self.stage.query(name, sql, 'from.t.n = "integer"', 'window = "1d"', to='bills')
+        self.use('ams/1', DAYS[0])
+        self.stage.topic('bills')
+        self.stage.start()
+        for file in (self.folder / 'first.db', self.folder / 'second.db'):
+            self.start_reader(file)
+            eventually(lambda file=file: copied(file), [(('ams/1', DAYS[0]), n) for n in (1, 10)])
+
+    def test_of_two_commands_at_once_the_earlier_gives_up_and_the_later_goes_on(self):
+        self.let('ams/1,Alder', 'rio/1,Birch')
+        self.start_bills(FILE)
+        self.declare(BILLS.format(10), FILE)
+        self.restart()
+        self.stage.topic('edgelog.undone', **{'cleanup.policy': 'compact'})
+        requests = self.stage.results('edgelog.undone').consumer
+        command = self.bin / 'edgelog', 'recompute', 'bills', '--from', 'start', '--yes', '--brokers', self.stage.brokers
+        self.instance.signal(signal.SIGSTOP)
+        earlier = self.start('earlier', *command)
+        harness.until(lambda: requests.poll(0.2), 'the first request')
+        later = self.start('later', *command)
+        self.assertEqual(earlier.child.wait(120), 1)
+        self.assertIn('another `edgelog recompute`', earlier.tail())
+        self.instance.signal(signal.SIGCONT)
+        self.assertEqual(later.child.wait(120), 0, later.tail())
+        self.assertEqual(self.found.sums(), dict.fromkeys(self.wanted, 10))
+
+    def test_a_period_whose_results_have_expired_is_refused_also_after_the_retention_was_raised(self):
+        self.stage.topic('bills', **{'retention.ms': str(5 * DAY)})
+        self.let('ams/1,Alder', 'rio/1,Birch')
+        self.start_bills(FILE)
+        self.stage.delete_records('bills', 2)
+        self.let('ams/1,Cedar', 'rio/1,Birch')
+        eventually(self.stored_tenants, ['Alder', 'Birch', 'Cedar'])
+        flags = '--table', 'rooms', '--yes'
+        self.assertIn('could not be retracted', self.recompute('--from', '10d', *flags, code=1))
+        for retention in ('365d', 'unlimited'):
+            self.edgelog('topic', 'set', 'bills', '--retention', retention)
+            self.assertIn('could not be retracted', self.recompute('--from', '10d', *flags, code=1))
+        self.recompute('--from', '4d', *flags)
+        self.assertEqual(self.found.sums(), bills(('Alder', 0, 1), ('Birch', 0, 1), ('Cedar', 1, 1), ('Birch', 1, 1)))
 
     def test_a_correction_of_windows_with_unknown_tables_is_a_fault_that_names_its_remedy(self):
         self.let('ams/1,Alder', 'rio/1,Birch')
