@@ -79,7 +79,9 @@ Status print_requests(const Call& call, Lakes& lakes) {
     const auto bound = [](const char* word, std::optional<WallMillis> time) {
       return time ? word + local_time_text(time->value()).substr(0, 19) : "";
     };
-    const std::string period = bound(" from ", request->from) + bound(" before ", request->to);
+    const bool is_empty = request->from && request->to && *request->from >= *request->to;
+    const std::string period =
+        is_empty ? " (only corrections)" : bound(" from ", request->from) + bound(" before ", request->to);
     table.push_back({request->id, local_time_text(request->made.value()).substr(0, 19), printable(request->topic),
                      printable(joined(fields)) + (request->anywhere ? " (anywhere)" : "") + period, count_text(rows),
                      waiting.empty() ? "-" : printable(joined(waiting))});

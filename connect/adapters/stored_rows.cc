@@ -41,6 +41,15 @@ Result<std::string> hypertable_time_column(Postgres& database, const std::string
                         {database.quoted_table(table)});
 }
 
+// TimescaleDB keeps their rows in tables of its own, which no dependency of PostgreSQL links to this one.
+Result<TextRows> continuous_aggregates_of(Postgres& database, const std::string& table) {
+  const auto time_column = TAKE(hypertable_time_column(database, table));
+  if (time_column.empty()) return TextRows();
+  return database.rows(R"(SELECT view_schema || '.' || view_name FROM timescaledb_information.continuous_aggregates
+      WHERE to_regclass(format('%I.%I', hypertable_schema, hypertable_name)) = to_regclass($1) ORDER BY 1)",
+                       {database.quoted_table(table)});
+}
+
 // The table itself, or else one of its partitions or children. Empty if all have a replica identity.
 Result<std::string> first_without_identity(Postgres& database, const std::string& table) {
   return database.value(R"(WITH RECURSIVE members (oid, depth) AS (SELECT to_regclass($1)::oid, 0
@@ -129,6 +138,11 @@ class PostgresStore::RowAccess final : public StoredRows {
     for (const std::string& view : views)
       copies.push_back({fmt::format("What the materialized view {} has of table {}", view, table),
                         fmt::format("run `REFRESH MATERIALIZED VIEW {}`", view)});
+    const auto aggregates = TAKE(first_cells(continuous_aggregates_of(database_, table)));
+    for (const std::string& view : aggregates)
+      copies.push_back({fmt::format("What the continuous aggregate {} has of table {}", view, table),
+                        "call refresh_continuous_aggregate() for the period that the table still has, on it and on "
+                        "any aggregate that reads it"});
     return copies;
   }
 

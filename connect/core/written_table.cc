@@ -13,11 +13,12 @@ namespace edgelog::connect {
 namespace {
 
 constexpr std::string_view table_note_prefix = "table/";
-constexpr std::array<std::pair<const char*, WrittenTable::Names WrittenTable::*>, 4> noted_lists{
+constexpr std::array<std::pair<const char*, WrittenTable::Names WrittenTable::*>, 5> noted_lists{
     {{"topics", &WrittenTable::topics},
      {"vanished_topics", &WrittenTable::vanished_topics},
      {"columns", &WrittenTable::columns},
-     {"vanished_columns", &WrittenTable::vanished_columns}}};
+     {"vanished_columns", &WrittenTable::vanished_columns},
+     {"successors", &WrittenTable::successors}}};
 
 }  // namespace
 
@@ -25,14 +26,16 @@ void WrittenTable::note_absence() {
   vanished_topics.merge(std::exchange(topics, {}));
   columns.clear();
   vanished_columns.clear();
+  successors.clear();
 }
 
 void WrittenTable::note_columns(const std::vector<Column>& present) {
-  Names absent = std::exchange(columns, {});
+  Names absent = std::exchange(columns, {}), added;
   for (const Column& column : present) {
     columns.insert(column.name);
-    absent.erase(column.name);
+    if (absent.erase(column.name) == 0) added.insert(column.name);
   }
+  if (!absent.empty()) successors.merge(added);
   vanished_columns.merge(absent);
 }
 

@@ -19,6 +19,7 @@ struct WrittenTable {
   Names vanished_topics = {};  // whose rows were in an earlier table of this name
   Names columns = {};          // only of a table that a sink has created
   Names vanished_columns = {};
+  Names successors = {};  // the columns that appeared as one vanished, so that they may be it under a new name
   std::string key = {}, at = {}, misfits = {};  // as in TableRules
 
   // The table has been renamed or dropped.

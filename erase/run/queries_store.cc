@@ -1,4 +1,8 @@
 // The running queries as a store.
+#include "common/io/loop.h"
+#include "common/sasl/scram.h"
+#include "common/text/strings.h"
+#include "erase/request/versions.h"
 #include "erase/run/queries.h"
 #include "erase/run/result_columns.h"
 
@@ -21,7 +25,8 @@ class QueryStore final : public Store {
       const auto queries = TAKE(await_queries(act_.cluster, act_.lakes, withdrawal, act_.timeout));
       for (const QueryOutcome& query : queries) add_query(query, outcome);
     }
-    return log_.obey(outcome);
+    TRY(log_.obey(outcome));
+    return act_.is_erasure() && outcome.failures.empty() ? drop_earlier_figures() : Ok{};
   }
 
   void add_remains(Outcome& outcome) override {
@@ -30,6 +35,38 @@ class QueryStore final : public Store {
   }
 
  private:
+  // A lake would keep what the corrections replace until its next commit, and then in its snapshots. It ends both for
+  // any request, so it gets one whose period is empty, in a version for which no sink searches its table.
+  Status drop_earlier_figures() const {
+    std::vector<lake::Request> requests;
+    std::vector<cli::Lakes::Awaited> awaited;
+    for (lake::Request request : act_.requests) {
+      const std::vector<std::string> lakes = lakes_with_corrections(request);
+      if (lakes.empty()) continue;
+      request = {text::hex(sasl::random_bytes(8)), request.topic, request.salt, request.conditions};
+      request.version = lake::late_version;
+      request.from = request.to = WallMillis{0};
+      TRY(cli::mark_events(act_.cluster, request));
+      request.made = io::wall_now();
+      for (const std::string& name : lakes) awaited.push_back({request.id, request.topic, name});
+      requests.push_back(std::move(request));
+    }
+    TRY(act_.lakes.topic().send(requests));
+    return awaited.empty() ? Ok{} : act_.lakes.await(awaited, act_.timeout);
+  }
+
+  // Those that have obeyed the request, if queries with windows write its topic.
+  std::vector<std::string> lakes_with_corrections(const lake::Request& request) const {
+    const auto corrects = [&](const cli::QueryLink& query) {
+      return query.to == request.topic && query.grid != "none";
+    };
+    if (std::ranges::none_of(act_.lakes.queries(), corrects)) return {};
+    std::vector<std::string> lakes = act_.lakes.with_table(request.topic);
+    std::erase_if(lakes,
+                  [&](const std::string& name) { return act_.lakes.topic().reply(request.id, name) == nullptr; });
+    return lakes;
+  }
+
   std::vector<Withdrawal> withdrawals() const {
     std::vector<Withdrawal> all;
     all.reserve(act_.imports.size());

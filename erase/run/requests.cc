@@ -76,7 +76,7 @@ Status add_results_and_copies(Act& act, const Selection& selection) {
   return Ok{};
 }
 
-// A site is no person, and must keep its later results even if a table gives its name.
+// A site is no person, and must keep its later results even if previous() gives its name.
 bool is_carried(const Act& act, const Selection& selection, const std::string& topic) {
   const std::vector<cli::QueryLink>& queries = act.lakes.queries();
   if (selection.anywhere) return carries_field(queries, topic, std::nullopt);
@@ -91,12 +91,24 @@ lake::Request erasure_request(const Act& act, const Selection& selection, const 
   lake::Request request = new_request(act, text::hex(sasl::random_bytes(8)), topic);
   request.anywhere = selection.anywhere;
   request.has_keys_below = std::ranges::any_of(selection.conditions, lake::is_path_field, &Where::field);
-  if (request.results && !act.to && is_carried(act, selection, topic)) request.results->back_ms = lake::span_ms_max;
   for (const auto& [field, values, origins] : selection.conditions) {
     lake::Condition& condition = request.conditions.emplace_back(lake::Condition{field_in(act, topic, field), {}});
     for (const std::string& value : values) condition.digests.append_range(lake::digests_of(request.salt, value));
   }
   return request;
+}
+
+// previous() passes a value on to new results until its query has heard of the erasure. A result that the request
+// covers is hidden, which makes the query forget that one too.
+void cover_what_previous_passes_on(Act& act, const Selection& selection) {
+  constexpr std::int64_t margin_ms = 600'000;
+  for (lake::Request& request : act.requests) {
+    if (!request.results || act.to || !is_carried(act, selection, request.topic) ||
+        !uses_previous(act.cluster, act.lakes, request.topic))
+      continue;
+    request.results->back_ms = std::max(request.results->back_ms, margin_ms);
+    request.results->open_from.reset();
+  }
 }
 
 std::vector<std::string> notes_on_results(const Act& act, const Selection& selection) {
@@ -105,15 +117,11 @@ std::vector<std::string> notes_on_results(const Act& act, const Selection& selec
     if (!request.results) continue;
     sentences.push_back(fmt::format(
         "The request also covers results of {} that a query computes later from earlier events.", request.topic));
-    if (request.results->open_from) continue;
     if (is_carried(act, selection, request.topic))
-      sentences.push_back(fmt::format(
-          "That query takes the value from a joined table or from previous(), so it can write it again at any time. {} "
-          "Remove the person from such a table too.",
-          act.to ? "Because of --to, results after the period stay."
-                 : "So the request covers all its future results with this value; --to would spare them."));
-    if (const std::int64_t back_ms = request.results->back_ms; back_ms > 0 && back_ms < lake::span_ms_max)
-      sentences.push_back(fmt::format("That query looks back, so this includes the windows that begin up to {} later.",
+      sentences.emplace_back(
+          "If that query takes the value from a joined table, later results have it until you remove its row there.");
+    if (const std::int64_t back_ms = request.results->back_ms; back_ms > 0 && !request.results->open_from)
+      sentences.push_back(fmt::format("That query looks back, so this includes the results of up to {} later.",
                                       config::write_duration(milliseconds(back_ms))));
   }
   return sentences;
@@ -189,6 +197,7 @@ Result<std::vector<std::string>> request_erasure(Act& act, const Selection& sele
   if (!selection.takes_only_named) TRY(add_results_and_copies(act, selection));
   for (const std::string& topic : act.topics) act.requests.push_back(erasure_request(act, selection, topic));
   auto sentences = TAKE(spare_shared_windows(act.cluster, act.lakes, act.named, act.requests));
+  cover_what_previous_passes_on(act, selection);
   sentences.append_range(notes_on_copies(act));
   sentences.append_range(notes_on_results(act, selection));
   return sentences;

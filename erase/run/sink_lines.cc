@@ -3,7 +3,9 @@
 #include <fmt/core.h>
 
 #include <algorithm>
+#include <ranges>
 
+#include "common/text/replayed.h"
 #include "ops/model/format.h"
 
 namespace edgelog::ops::erasing {
@@ -20,6 +22,7 @@ ObeyedRequest total_of(const std::vector<SinkReport>& reports, const std::vector
       total.shared = std::max(total.shared, obeyed.shared);
       total.lacks = std::max(total.lacks, obeyed.lacks);
       total.vanished = std::max(total.vanished, obeyed.vanished);
+      total.left = std::max(total.left, obeyed.left);
     }
   return total;
 }
@@ -34,13 +37,9 @@ void add_own_table_lines(const SinkReport& report, const ObeyedRequest& total, b
   outcome.rows += total.rows;
   if (total.rows > 0) outcome.done.push_back(fmt::format("Erased {} from {}.", plural(total.rows, "row"), table));
   if (total.undated > 0)
-    outcome.add_step(fmt::format("{} in {} with the value, but a time that is later or unknown",
-                                 plural(total.undated, "row"), table),
-                     "if they are this person's, delete them there");
-  if (total.shared > 0)
     outcome.add_step(
-        fmt::format("{} in {} that may come from {}", plural(total.shared, "row"), table, joined(report.other_topics)),
-        "repeat the command for all topics of that table");
+        fmt::format("{} in {} with the value, but a time after the request", plural(total.undated, "row"), table),
+        "if they are this person's, delete them there");
   if (!total.vanished.empty())
     outcome.add_step(fmt::format("Any such rows in {} from before the column {} vanished", table, total.vanished),
                      "if you have renamed that column, delete them there");
@@ -55,11 +54,24 @@ void add_own_table_lines(const SinkReport& report, const ObeyedRequest& total, b
                      (are_several ? "for each table, " : "") + report.files_step);
 }
 
+// An undo stores its request once, so no sink searches for it again.
+void add_rows_that_stay(const Act& act, const SinkReport& report, const ObeyedRequest& total, Outcome& outcome) {
+  if (!total.left.empty())
+    outcome.failures.push_back(
+        fmt::format("the sink {} has left {}; if they are these events of {}, delete them there{}", report.sink,
+                    total.left, report.topic, act.is_undo() ? ", which repeating this command does not check" : ""));
+  if (total.shared > 0)
+    outcome.failures.push_back(
+        fmt::format("the sink {} has left {} in table {} that may come from {}; name all topics of that table, or "
+                    "delete the right rows there",
+                    report.sink, plural(total.shared, "row"), report.table, joined(report.other_topics)));
+}
+
 // A table of latest rows takes no imports.
 bool may_have_both_versions(const SinkReport& report, const ObeyedRequest& total) {
   if (report.is_latest) return false;
   return report.target == SinkReport::Target::owners_table || total.shared + total.undated > 0 ||
-         !total.lacks.empty() || !total.vanished.empty();
+         !total.lacks.empty() || !total.vanished.empty() || !total.left.empty();
 }
 
 std::string step_for(const SinkReport& report, const lake::Request& request) {
@@ -82,23 +94,27 @@ bool has_obeyed(const SinkReport& report, const lake::Request& request) {
          std::ranges::count(report.obeyed, request.id, &ObeyedRequest::id) > 0;
 }
 
-void add_sink_lines(const std::vector<SinkReport>& reports, const std::vector<lake::Request>& requests,
-                    bool undoes_replay, Outcome& outcome) {
+void add_sink_lines(const Act& act, const std::vector<SinkReport>& reports, const std::vector<lake::Request>& requests,
+                    Outcome& outcome) {
   const SinkReport& report = reports.front();
   const bool is_undo = requests.front().version == lake::undo_version;
-  const std::size_t lines = outcome.done.size() + outcome.remainders.size();
+  const bool undoes_replay = std::ranges::any_of(std::views::values(act.imports), text::is_replay_import);
+  const auto lines = [&] { return outcome.done.size() + outcome.remainders.size() + outcome.failures.size(); };
+  const std::size_t lines_before = lines();
   const ObeyedRequest total = total_of(reports, requests);
   if (requests.front().replaced && may_have_both_versions(report, total)) {
     outcome.rows += total.rows;
-    return outcome.doubled.push_back(fmt::format("table {} of the sink {}", report.table, report.sink));
+    return outcome.doubled.push_back(fmt::format("table {} of the sink {}{}", report.table, report.sink,
+                                                 total.left.empty() ? "" : " (" + total.left + ')'));
   }
   add_own_table_lines(report, total, is_undo, outcome);
+  add_rows_that_stay(act, report, total, outcome);
   for (const auto& [what, step] : report.copies) outcome.add_step(what, step);
   const bool has_skipped_import = report.target == SinkReport::Target::webhook && is_undo && !undoes_replay;
   if (report.target != SinkReport::Target::own_table && !has_skipped_import)
     outcome.add_step(fmt::format("What the sink {} has copied of {}", report.sink, report.topic),
                      step_for(report, requests.front()));
-  if (lines == outcome.done.size() + outcome.remainders.size())
+  if (lines() == lines_before)
     outcome.checked.push_back(fmt::format("The sink {} has none of these events of {}.", report.sink, report.topic));
 }
 

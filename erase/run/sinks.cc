@@ -2,10 +2,8 @@
 #include <fmt/core.h>
 
 #include <algorithm>
-#include <ranges>
 
 #include "common/text/connect_marks.h"
-#include "common/text/replayed.h"
 #include "erase/log/finder.h"
 #include "erase/run/remains.h"
 #include "erase/run/rights.h"
@@ -199,8 +197,7 @@ bool SinkStore::settle(Awaited& awaited, bool is_late, Outcome& outcome) {
   };
   const bool has_answered = std::ranges::all_of(reports, has_obeyed_all);
   if (has_answered && (reports.front().target != SinkReport::Target::own_table || !lacks_corrections(awaited))) {
-    add_sink_lines(reports, requests, std::ranges::any_of(std::views::values(act_.imports), text::is_replay_import),
-                   outcome);
+    add_sink_lines(act_, reports, requests, outcome);
     return true;
   }
   const auto searches = [](const SinkReport& report) { return report.is_busy && report.problem.empty(); };

@@ -8,6 +8,7 @@
 #include "common/base/log.h"
 #include "common/io/loop.h"
 #include "erase/request/versions.h"
+#include "erase/sink/renamed_rows.h"
 #include "ops/kafka/table_writer.h"
 #include "ops/kafka/workers.h"
 
@@ -40,6 +41,7 @@ void add_outcome(const ops::ObeyedRequest& in_table, ops::ObeyedRequest& total) 
   total.shared += in_table.shared;
   total.lacks = std::max(total.lacks, in_table.lacks);
   total.vanished = std::max(total.vanished, in_table.vanished);
+  add_left(total, in_table.left);
 }
 
 }  // namespace
@@ -115,8 +117,10 @@ Status SinkErasures::obey_in_tables(Task& task) {
     for (const auto& [what, step] : found.copies) report.copies.push_back({what, step});
   }
   task.tables = std::move(found.searched);
+  task.strays = std::move(found.strays);
   // Without a note, a table that is created later would be searched at the next start, and lose later results.
-  if (task.tables.empty() && (found.is_present_owners || std::ranges::none_of(task.requests, spares_later_results)))
+  if (task.tables.empty() && task.strays.empty() &&
+      (found.is_present_owners || std::ranges::none_of(task.requests, spares_later_results)))
     return Ok{};
   task.notes = TAKE(sink_.store->offsets());
   const Status erased = erase(task, false);
@@ -164,19 +168,26 @@ Status SinkErasures::erase(Task& task, bool undoes) {
   std::vector<ops::ObeyedRequest> obeyed;
   for (const lake::Request& request : due) obeyed.push_back({request.id});
   bool has_searched = false;
+  const auto going_on = [this] { return !stop_; };
+  RenamedRows renamed(*sink_.store, due, obeyed, going_on);
   for (const SearchedTable& table : task.tables) {
     const bool is_present = table.name == task.reports.front().table;
     const bool restores = undoes && sink_.is_latest && is_present;
     // A table of latest rows has never taken imported history, except replayed events, which it marks.
     if (restores && !std::ranges::contains(table.description.columns, import_column, &Column::name)) continue;
-    TableEraser eraser(*sink_.store, erasure_in(table, is_present, due, undoes), [this] { return !stop_; });
+    const TableErasure erasure = erasure_in(table, is_present, due, undoes);
+    TableEraser eraser(*sink_.store, erasure, going_on);
     has_searched |= eraser.has_work();
     for (ops::SinkReport& report : task.reports) report.is_busy = has_searched;
     if (eraser.has_work()) static_cast<void>(publish(task));  // The rows must go even if nobody can be told.
     const auto in_table = TAKE(eraser.run());
     for (std::size_t i = 0; i < due.size(); ++i) add_outcome(in_table[i], obeyed[i]);
     if (restores) TRY(task.restore(task.reports.front().topic));
+    TRY(renamed.search_successors(table, erasure.form));
   }
+  for (ops::SinkReport& report : task.reports) report.is_busy = true;
+  if (!task.strays.empty()) static_cast<void>(publish(task));
+  for (const SearchedTable& table : task.strays) TRY(renamed.search_stray(table, {sink_.is_wrapped}));
   return note(task, obeyed, has_searched || task.tables.empty());
 }
 

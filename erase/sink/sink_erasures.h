@@ -32,7 +32,7 @@ class SinkErasures final : public Erasures {
     std::vector<ops::SinkReport> reports;
     std::vector<const lake::Request*> requests;
     RestoreRows restore = {};
-    std::vector<SearchedTable> tables = {};
+    std::vector<SearchedTable> tables = {}, strays = {};
     std::map<Place, Stored> notes = {};
   };
   using ObeyedRequests = std::map<std::string, ops::ObeyedRequest>;  // by id

@@ -15,6 +15,12 @@ struct OffsetRow {
   std::optional<WrittenTable> note;
 };
 
+void take_names(const WrittenTable& note, TableRules& rules) {
+  rules.key = note.key;
+  rules.at = note.at;
+  rules.misfits = note.misfits;
+}
+
 class TableFinder {
  public:
   TableFinder(TableStore& store, const TableQuestion& question)
@@ -32,7 +38,7 @@ class TableFinder {
   }
   bool has_written(const std::string& table) const;
   void add_name(const std::string& table);
-  void add_marked(const std::string& qualified);
+  Status add_marked(const std::string& qualified);
   void add_vanished(const std::string& table);
   Status add_table(const std::string& table);
   SearchedTable with_notes(const std::string& name, Description description) const;
@@ -72,18 +78,22 @@ void TableFinder::add_name(const std::string& table) {
     names_.push_back(table);
 }
 
-// Nothing tells whose rows a table has that was renamed, or left before sinks made notes. Deleting there could take
-// those of another topic.
-void TableFinder::add_marked(const std::string& qualified) {
+// A table that no note names was renamed, or left before sinks made notes.
+Status TableFinder::add_marked(const std::string& qualified) {
   bool is_known = false;
   for (const std::string& name : {qualified, qualified.substr(qualified.find('.') + 1)}) {
     if (has_written(name)) add_name(name);
     is_known = is_known || is_same(name, question_.present_table) ||
                std::ranges::any_of(offsets_, [&](const OffsetRow& row) { return is_about(row, name); });
   }
-  if (!is_known)
-    found_.copies.push_back({fmt::format("Any such rows in table {}, which a sink once wrote", qualified),
-                             fmt::format("if it has events of {}, delete them there", question_.topic)});
+  if (is_known) return Ok{};
+  auto description = TAKE(rows_.describe(qualified));
+  SearchedTable& stray = found_.strays.emplace_back(qualified, std::move(description), rules_);
+  for (const OffsetRow& row : offsets_)  // It may be from before a change of the settings.
+    if (row.note && std::ranges::contains(stray.description.columns, row.note->key, &Column::name) &&
+        std::ranges::contains(stray.description.columns, row.note->at, &Column::name))
+      take_names(*row.note, stray.rules);
+  return Ok{};
 }
 
 void TableFinder::add_vanished(const std::string& table) {
@@ -106,10 +116,8 @@ SearchedTable TableFinder::with_notes(const std::string& name, Description descr
     note.note_columns(table.description.columns);
     table.other_topics.merge(note.topics);
     table.vanished_columns.merge(note.vanished_columns);
-    if (is_present || row.sink != question_.sink) continue;
-    table.rules.key = note.key;
-    table.rules.at = note.at;
-    table.rules.misfits = note.misfits;
+    table.successors.merge(note.successors);
+    if (!is_present && row.sink == question_.sink) take_names(note, table.rules);
   }
   table.other_topics.erase(question_.topic);
   return table;
@@ -143,7 +151,7 @@ Result<SinkTables> TableFinder::run() {
   for (const OffsetRow& row : offsets_)
     if (row.note && row.sink == question_.sink) add_name(row.note->name);
   const auto marked = TAKE(rows_.marked_tables());
-  for (const std::string& table : marked) add_marked(table);
+  for (const std::string& table : marked) TRY(add_marked(table));
   for (const std::string& table : names_) TRY(add_table(table));
   return std::move(found_);
 }

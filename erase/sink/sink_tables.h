@@ -13,10 +13,12 @@ struct SearchedTable {
   TableRules rules;                             // with which it was last written
   std::set<std::string> other_topics = {};      // whose rows it may have too
   std::set<std::string> vanished_columns = {};  // that may have had values
+  std::set<std::string> successors = {};        // as in WrittenTable
 };
 
 struct SinkTables {
   std::vector<SearchedTable> searched = {};  // The present one is first, if it is among them.
+  std::vector<SearchedTable> strays = {};    // Some sink has created them, but nothing tells whose rows they have.
   bool is_present_owners = false;            // The present one exists, and no sink has created it.
   std::vector<OtherCopy> copies = {};
 };

@@ -4,7 +4,9 @@
 
 #include <algorithm>
 
+#include "common/io/loop.h"
 #include "lake/rows/fixed_columns.h"
+#include "ops/model/format.h"
 
 namespace edgelog::connect {
 namespace {
@@ -39,9 +41,22 @@ TableEraser::TableEraser(TableStore& store, const TableErasure& erasure, std::fu
           std::ranges::any_of(requests_, [](const lake::Request& one) { return one.replaced.has_value(); }) &&
           !std::ranges::contains(erasure.table.description.columns, import_column, &Column::name)),
       events_(erasure.table.description, erasure.table.rules, all_requests_of(erasure), erasure.form),
+      columns_(events_.columns()),
       by_value_(erasures_of(requests_, true)),
       by_time_(erasures_of(requests_, false)) {
   for (const auto& requests : erasure.of_other_topics) of_other_topics_.emplace_back(erasures_of(requests, false));
+  for (Column& column : columns_)
+    if (column.name == erasure.renamed.first) column.name = erasure.renamed.second;
+}
+
+// A time before 2000 or in the future comes from a wrong clock, so its row may be from before the request.
+void TableEraser::count_row(const lake::Rows& rows, std::size_t row, bool is_earlier, Counts& counts) const {
+  if (is_earlier)
+    ++counts.named;
+  else if (!is_corrected_ && !lake::Reach{.arrived_by = io::wall_now()}.has(rows, row))
+    ++counts.timeless;
+  else if (!is_corrected_ && !has_unmarked_imports_)
+    ++counts.later;
 }
 
 void TableEraser::judge(Page& page, Search& search) {
@@ -52,11 +67,10 @@ void TableEraser::judge(Page& page, Search& search) {
   std::vector<lake::Eraser::Match> by_all = by_time;
   for (lake::Eraser& other : of_other_topics_)
     std::ranges::transform(by_all, other.find(page.schema.columns(), page.rows), by_all.begin(), std::ranges::min);
-  for (std::size_t row = 0; row < page.rows.count; ++row) {
-    const bool is_known_later =
-        is_corrected_ || (has_unmarked_imports_ && page.rows.cell(lake::fixed::arrival_time, row));
-    search.undated += static_cast<int>(by_value[row] == named && by_time[row] != named && !is_known_later);
-    search.shared += static_cast<int>(by_time[row] == named && by_all[row] != named);
+  for (const auto& [row, request] : by_value_.namings()) {
+    Counts& counts = search.by_request[request->id];
+    count_row(page.rows, row, by_time[row] == named, counts);
+    counts.shared += static_cast<int>(by_time[row] == named && by_all[row] != named);
     if (by_all[row] != named) continue;
     search.is_cut = search.bytes >= fingerprint_bytes_max;
     if (!search.is_cut && search.fingerprints.insert(page.fingerprints[row]).second)
@@ -75,7 +89,7 @@ Result<TableEraser::Search> TableEraser::search() {
     judge(*std::exchange(page, new_page()), search);
     return going_on_() ? Status(Ok{}) : Error{Code::closed, "stopping"};
   };
-  TRY(rows_.scan(table_, events_.columns(), visit));
+  TRY(rows_.scan(table_, columns_, visit));
   judge(*page, search);
   return search;
 }
@@ -90,22 +104,35 @@ Result<TableEraser::Search> TableEraser::delete_all() {
       return Error{Code::io,
                    fmt::format("table {} keeps rows that the sink deletes; look for a trigger or a rule", table_)};
     tried = std::move(found->fingerprints);
-    const auto deleted = TAKE(rows_.erase_rows(table_, events_.columns(), std::vector(tried.begin(), tried.end())));
+    const auto deleted = TAKE(rows_.erase_rows(table_, columns_, std::vector(tried.begin(), tried.end())));
     deleted_ += deleted;
   }
 }
 
 Result<std::vector<ops::ObeyedRequest>> TableEraser::run() {
-  const auto left = TAKE(has_work() ? delete_all() : Result<Search>(Search{}));
+  auto left = TAKE(has_work() ? delete_all() : Result<Search>(Search{}));
   if (has_work()) TRY(rows_.drop_deleted_bytes());
   std::vector<ops::ObeyedRequest> obeyed;
   for (const lake::Request& request : requests_) {
     const auto found = by_time_.found().find(request.id);
     const std::int64_t rows = found == by_time_.found().end() ? 0 : std::min(found->second.rows, deleted_);
-    obeyed.push_back({request.id, rows, left.undated, left.shared, events_.lacked_by(request),
+    const Counts& counts = left.by_request[request.id];
+    obeyed.push_back({request.id, rows, counts.later, counts.shared, events_.lacked_by(request),
                       events_.first_needed(request, vanished_columns_)});
+    if (counts.timeless > 0)
+      obeyed.back().left = fmt::format("{} in table {} whose time is missing or cannot be right",
+                                       ops::plural(counts.timeless, "row"), table_);
   }
   return obeyed;
+}
+
+Result<std::vector<std::int64_t>> TableEraser::count() {
+  auto found = TAKE(has_work() ? search() : Result<Search>(Search{}));
+  std::vector<std::int64_t> rows;
+  rows.reserve(requests_.size());
+  for (const lake::Request& request : requests_)
+    rows.push_back(found.by_request[request.id].named + found.by_request[request.id].timeless);
+  return rows;
 }
 
 }  // namespace edgelog::connect

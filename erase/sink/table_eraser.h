@@ -15,6 +15,8 @@ struct TableErasure {
   // only if each topic's requests name it.
   std::vector<std::vector<lake::Request>> of_other_topics = {};
   RowEvents::Form form = {};
+  // A column of `table` that has the second name in the database.
+  std::pair<std::string, std::string> renamed = {};
 };
 
 class TableEraser {
@@ -26,13 +28,19 @@ class TableEraser {
   bool has_work() const { return !events_.columns().empty(); }
   // Returns what it has done for each request, in their order.
   Result<std::vector<ops::ObeyedRequest>> run();
+  // Deletes nothing, and returns how many rows each request names, or would name if they had a time.
+  Result<std::vector<std::int64_t>> count();
 
  private:
+  // The rows with a request's value.
+  struct Counts {
+    std::int64_t named = 0, later = 0, timeless = 0, shared = 0;
+  };
   struct Search {
     std::set<std::string> fingerprints = {};
     std::size_t bytes = 0;
     bool is_cut = false;  // It has left further rows to the next search.
-    std::int64_t undated = 0, shared = 0;
+    std::map<std::string, Counts> by_request = {};
   };
   struct Page {
     lake::Schema schema;
@@ -40,6 +48,7 @@ class TableEraser {
     std::vector<std::string> fingerprints = {};
   };
   Result<Search> search();
+  void count_row(const lake::Rows& rows, std::size_t row, bool is_earlier, Counts& counts) const;
   void judge(Page& page, Search& search);
   Result<Search> delete_all();
 
@@ -51,6 +60,7 @@ class TableEraser {
   const bool is_corrected_;
   const bool has_unmarked_imports_;  // The new rows of a replacement then differ from the old only by their later time.
   RowEvents events_;
+  std::vector<Column> columns_;  // those of `events_`, as the database names them
   lake::Eraser by_value_, by_time_;
   std::deque<lake::Eraser> of_other_topics_;
   std::int64_t deleted_ = 0;

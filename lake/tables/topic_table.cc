@@ -100,6 +100,9 @@ Status TopicTable::commit(WallMillis now) {
     ASSERT(committed().erased.contains(erasure.request.id) && "L5: the files obey a request before rows are added");
   Change change;
   TRY(remove_replaced_results(change));
+  // The figure that a correction replaces may rest on the events of a request that is still open.
+  change.ends_history = !change.removed.empty() &&
+                        std::ranges::any_of(committed().erased, [](const auto& one) { return !one.second.complete; });
   if (!erasures_.empty()) erase_from_pending(Counting::all);
   if (!erasures_.empty()) note_missed_rows(now);
   const std::int64_t stored_ms = std::max(table_.age_ms(now), pending_.eras.start_ms());

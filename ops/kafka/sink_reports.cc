@@ -12,11 +12,18 @@ namespace edgelog::ops {
 namespace {
 
 constexpr std::string_view sink_report_prefix = "obeyed/";
+constexpr std::size_t sentence_bytes_max = 1024;
 constexpr std::array<std::string_view, 4> sink_target_names{"own_table", "owners_table", "webhook", "time_series"};
 
 ObeyedRequest obeyed_request_of(const Object& told) {
   const auto count = [&](const char* name) { return std::max<std::int64_t>(0, told.count(name)); };
-  return {told.text("id"), count("rows"), count("undated"), count("shared"), told.text("lacks"), told.text("vanished")};
+  return {told.text("id"),
+          count("rows"),
+          count("undated"),
+          count("shared"),
+          told.text("lacks"),
+          told.text("vanished"),
+          told.text("left", sentence_bytes_max)};
 }
 
 }  // namespace
@@ -33,6 +40,7 @@ std::string encode(const ObeyedRequest& request) {
     if (count > 0) out.integer(name, count);
   if (!request.lacks.empty()) out.text("lacks", request.lacks);
   if (!request.vanished.empty()) out.text("vanished", request.vanished);
+  if (!request.left.empty()) out.text("left", request.left);
   return out.json();
 }
 
@@ -57,7 +65,7 @@ std::string encode(const SinkReport& report) {
 }
 
 std::optional<SinkReport> sink_report_in(const EventView& record) {
-  constexpr std::size_t topics_max = 100, tables_max = 1000, sentence_bytes_max = 1024;
+  constexpr std::size_t topics_max = 100, tables_max = 1000;
   if (!record.key().starts_with(sink_report_prefix)) return std::nullopt;
   json::Reader reader;
   const Object told = Object::parse(reader, record.value());

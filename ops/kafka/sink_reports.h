@@ -12,10 +12,11 @@ inline constexpr std::size_t reported_requests_max = 1000;
 struct ObeyedRequest {
   std::string id;
   std::int64_t rows = 0;      // that the sink has deleted
-  std::int64_t undated = 0;   // They have the value and stay, since their time is later, or unknown.
+  std::int64_t undated = 0;   // They have the value and stay, since their time is later.
   std::int64_t shared = 0;    // They have the value and stay, since they may come from a topic without such a request.
   std::string lacks = {};     // a field of the request for which the table has no column
   std::string vanished = {};  // a column that the request needs, and that was renamed or dropped once
+  std::string left = {};      // how many rows it may name although the sink cannot be sure enough to delete, and where
 };
 
 // Each partition has its own, since several workers can share a topic.

@@ -150,14 +150,35 @@ def former_tables_are_searched_and_what_has_vanished_is_named(world: Connectors,
 
     database.sql('ALTER TABLE later RENAME COLUMN card TO badge')
     send('later', entry(5, 'x', 'ams/side'))
-    assert 'from before the column card vanished' in erase(world, 'doors', '--where', 'card=x')
+    said = erase(world, 'doors', '--where', 'card=x', code=1)
+    assert 'has left 1 row in table later, if its column badge is the former card' in said, said
     assert [numbers(database, 'earlier'), numbers(database, 'later')] == [[], [4]]
+    assert 'from before the column card vanished' in erase(world, 'doors', '--where', 'card=4')
 
     database.sql('ALTER TABLE later RENAME TO archive')
     send('later', entry(6, 'z'))
-    said = erase(world, 'doors', '--where', 'card=z')
-    assert 'wrote to a table later that has vanished' in said and 'archive, which a sink once wrote' in said, said
+    assert 'wrote to a table later that has vanished' in erase(world, 'doors', '--where', 'card=z')
+    assert re.search(r'left 1 row in table \S*archive, which a sink', erase(world, 'doors', '--where', 'n=4', code=1))
     assert [numbers(database, 'archive'), numbers(database, 'later')] == [[4], []]
+    database.sql('DELETE FROM archive')
+    erase(world, 'doors', '--where', 'n=4')
+
+
+def a_row_that_may_be_from_before_the_request_fails_the_erasure(world: Connectors, database: Database) -> None:
+    """One clock was never set, and one is ahead. Then the owner renames the key's column."""
+    world.create('doors')
+    world.produce('doors', [entry(0, 'a', at=86_400_000), entry(1, 'b', at=int(time.time() * 1000) + 1_800_000), entry(2, 'c')])
+    world.worker(sink(database, 'doors', 'doors')).start()
+    world.expect(lambda: numbers(database, 'doors'), [0, 1, 2])
+    for card in 'ab':
+        assert '1 row in table doors whose time is missing or cannot be right' in erase(
+            world, 'doors', '--where', f'card={card}', code=1
+        )
+    database.sql('DELETE FROM doors WHERE n < 2')
+    erase(world, 'doors', '--where', 'card=a')
+    database.sql('ALTER TABLE doors RENAME COLUMN key TO sender')
+    assert 'if its column sender is the former key' in erase(world, 'doors', '--where', 'site=ams', code=1)
+    assert numbers(database, 'doors') == [2]
 
 
 def a_wide_table_loses_its_row(world: Connectors, database: Database) -> None:
@@ -171,7 +192,7 @@ def a_wide_table_loses_its_row(world: Connectors, database: Database) -> None:
 
 
 def a_published_hypertable_loses_its_rows_day_by_day(world: Connectors, database: Postgres) -> None:
-    """A view stands in for TimescaleDB's catalog, and a trigger notes each statement."""
+    """Views stand in for TimescaleDB's catalog, and a trigger notes each statement."""
     world.create('doors')
     world.produce('doors', [entry(n, CARD if n else 'x', at=EARLIER_MS - n // 2 * 86_400_000) for n in range(4)])
     world.worker(sink(database, 'doors', 'doors')).start()
@@ -180,10 +201,13 @@ def a_published_hypertable_loses_its_rows_day_by_day(world: Connectors, database
         CREATE SCHEMA timescaledb_information; CREATE VIEW timescaledb_information.dimensions AS SELECT
           'public'::name AS hypertable_schema, 'doors'::name AS hypertable_name, 1 AS dimension_number,
           'at'::name AS column_name, 'timestamptz'::regtype AS column_type;
+        CREATE VIEW timescaledb_information.continuous_aggregates AS SELECT 'public'::name AS hypertable_schema,
+          'doors'::name AS hypertable_name, 'public'::name AS view_schema, 'daily'::name AS view_name;
         CREATE TABLE statements (query text); CREATE FUNCTION note() RETURNS trigger LANGUAGE plpgsql
           AS 'BEGIN INSERT INTO statements VALUES (current_query()); RETURN NULL; END';
         CREATE TRIGGER note AFTER DELETE ON doors EXECUTE FUNCTION note()""")
-    assert 'run `REFRESH MATERIALIZED VIEW cards`' in erase(world, 'doors', '--where', f'card={CARD}')
+    said = erase(world, 'doors', '--where', f'card={CARD}')
+    assert 'run `REFRESH MATERIALIZED VIEW cards`' in said and 'continuous aggregate public.daily' in said, said
     assert numbers(database, 'doors') == [0]
     assert database.sql("SELECT query LIKE '% AND at >= % AND at <= %' FROM statements") == [['t'], ['t']]
 
@@ -304,9 +328,7 @@ def a_shared_table_loses_a_row_only_once_each_topic_names_it(world: Connectors, 
         world.produce(topic, [entry(n, CARD), entry(n + 2, 'x')])
         world.worker(sink(database, topic, topic, table='entries')).start()
         world.expect(lambda: len(numbers(database, 'entries')), 2 * n + 2)
-    assert '2 rows in table entries of the sink doors that may come from gates' in erase(
-        world, 'doors', '--where', f'card={CARD}'
-    )
+    assert '2 rows in table entries that may come from gates' in erase(world, 'doors', '--where', f'card={CARD}', code=1)
     assert numbers(database, 'entries') == [0, 1, 2, 3]
     erase(world, 'gates', '--where', f'card={CARD}')
     assert numbers(database, 'entries') == [2, 3]
@@ -336,6 +358,7 @@ ALL = [
     a_similar_value_keeps_its_row,
     a_column_of_another_kind_confuses_no_values,
     former_tables_are_searched_and_what_has_vanished_is_named,
+    a_row_that_may_be_from_before_the_request_fails_the_erasure,
     a_wide_table_loses_its_row,
     a_sink_that_is_killed_while_it_erases_finishes_later,
     an_undone_import_leaves_the_table,

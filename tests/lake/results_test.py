@@ -230,7 +230,7 @@ class Erasure(WithQueries):
         self.badge(int(time.time() * 1000), 'p1')
         said = self.lake_command(worker, 'erase', 'doors', '--where', 'person=p1', '--dry-run')
         self.assertIn('also covers results of attendance', said)
-        self.assertNotIn('windows that begin up to', said)
+        self.assertNotIn('looks back', said)
         said = self.lake_command(worker, 'erase', 'doors', '--where', 'person=p1', '--yes', '--wait', '3s', code=1)
         self.assertIn('has not computed its results again', said)
         self.badge(int(time.time() * 1000) + 2000, 'p3')
@@ -244,7 +244,7 @@ class Erasure(WithQueries):
         for table in tables:
             self.assertEqual(set(self.values(table, 'site')), {'ams'}, table)
 
-    def test_a_name_from_a_table_or_from_previous_stays_erased(self):
+    def test_previous_brings_no_erased_name_back_and_a_table_names_later_events(self):
         self.world.create('doors', **UNLIMITED)
         (self.folder / 'cards.csv').write_text('card,name\np1,Ada\np2,Bob\n')
         doors = 'from.doors = { person = "text?" }\n'
@@ -257,12 +257,12 @@ class Erasure(WithQueries):
         worker = self.worker('named', 'last')
         for table in ('named', 'last'):
             self.await_rows(table, 1)
-        for words, says in (
-            (('named', '--where', 'name=Ada'), 'covers all its future results'),
-            (('named', '--where', 'name=Ada', '--to', '1h'), 'results after the period stay'),
+        for topic, where, says in (
+            ('named', 'name=Ada', 'until you remove its row there'),
+            ('last', 'person=p1', 'includes the results of up to 10m later'),
         ):
-            self.assertIn(says, self.lake_command(worker, 'erase', *words, '--dry-run'))
-        self.assertNotIn('future', self.lake_command(worker, 'erase', 'named', '--where', 'person=p2', '--dry-run'))
+            self.assertIn(says, self.lake_command(worker, 'erase', topic, '--where', where, '--dry-run'))
+        self.assertNotIn('joined table', self.lake_command(worker, 'erase', 'named', '--where', 'person=p2', '--dry-run'))
         self.lake_command(worker, 'erase', 'named', '--where', 'person=p2', '--yes')
         self.lake_command(worker, 'erase', 'named', '--where', 'name=Ada', '--yes')
         self.lake_command(worker, 'erase', 'last', '--where', 'person=p1', '--yes')
@@ -273,9 +273,9 @@ class Erasure(WithQueries):
             """Once previous() has forgotten the erased result, the event without a person gives a row without one."""
             return [row['person'] for row in self.rows(table) if row['person'] is not None]
 
-        for table in ('named', 'last'):
+        for table, wanted in (('named', ['p1', 'p2']), ('last', ['p2'])):
             self.world.wait(lambda table=table: self.total(table) > 0 and 'p2' in people(table), 'the next card')
-            self.assertEqual(people(table), ['p2'], table)
+            self.assertEqual(sorted(people(table)), wanted, table)
 
     def test_a_period_spares_the_other_holders_of_a_card(self):
         self.world.create('doors', **UNLIMITED)

@@ -110,6 +110,23 @@ class Years(harness.TestCase):
         world.edgelog('erase', 'climate', '--where', 'key=north/nobody', '--yes')
         self.assertEqual(sorted(sink.rows('key, wh')), wanted)
 
+    def test_no_file_of_the_lake_keeps_a_figure_that_an_erasure_has_corrected(self):
+        world, queries = self.world, self.queries
+        world.edgelog('topic', 'create', 'out-days', '--retention', 'unlimited')
+        self.lake.topics.append('out-days')
+        self.lake.start()
+        world.produce('climate', [timed('north/a', day(5), wh=wh, card=wh) for wh in (1, 7)])
+        queries.add('days', *SUMS, 'window = "1d"')
+        queries.restart()
+        queries.await_results('days', 'wh', {('north/a', day(5)): 8})
+        self.lake.catch_up('out-days')
+        self.lake.start(commit_every='1h')
+        before = set(world.folder.glob('**/out-days/**/*.parquet'))
+        world.edgelog('erase', 'climate', '--where', 'card=7', '--yes')
+        after = set(world.folder.glob('**/out-days/**/*.parquet'))
+        self.assertEqual((len(before), len(after), before & after), (1, 1, set()))
+        queries.await_results('days', 'wh', {('north/a', day(5)): 1})
+
     def test_results_are_read_from_the_lake_with_the_last_correction_of_each(self):
         world, queries = self.world, self.queries
 

@@ -143,7 +143,7 @@ class Erasures(live.TestCase):
             stage.results(topic)
         eventually(lambda: {topic: keys_with_7(topic) for topic in before}, before)
         preview, said = self.erase('--dry-run'), self.erase()
-        after = before | {'last': set(), 'chained': set(), 'alarms': {'ams/lift'}}
+        after = before | {'last': set(), 'chained': set(), 'mixed': {'ams/lift'}, 'alarms': {'ams/lift'}}
         self.assertEqual({topic: keys_with_7(topic) for topic in before}, after)
         self.assertIn('The results in chained carry card in the column who.', preview)
         self.assertIn('No column of the results in counts is known to carry card', preview)
@@ -242,6 +242,45 @@ class Erasures(live.TestCase):
         self.edgelog('erase', 't', '--where', 'key=ams/1', '--from', first, '--to', last, '--yes')
         left = sorted((value['window_start_ms'], value.get('n')) for _, value in self.shown('days'))
         self.assertEqual(left, [(DAYS[0] + day * DAY, n) for day, n in enumerate((2, 1, 1))])
+
+    def test_results_that_also_rest_on_another_topic_are_computed_from_its_events(self):
+        stage = self.stage
+        stage.topic('u')
+        both = 'SELECT key, count(*) AS n FROM (SELECT key FROM t UNION ALL SELECT key FROM u) GROUP BY key'
+        stage.query('days', both, CARD, 'from.u = {}', 'window = "1d"')
+        for key in ('ams/1', 'ams/2'):
+            for topic, at in (('t', DAYS[0]), ('u', DAYS[0] + 1), ('t', DAYS[1]), ('u', DAYS[1] - DAY)):
+                stage.send(topic, {'card': 7}, at, key=key)
+        stage.flush()
+        stage.start()
+        counts = {DAYS[0]: 2, DAYS[1] - DAY: 1, DAYS[1]: 1}
+        eventually(Marked(stage, 'days').sums, {(key, at): n for key in ('ams/1', 'ams/2') for at, n in counts.items()})
+
+        def shown(wanted: str) -> list[tuple[int, int]]:
+            return sorted((value['window_start_ms'], value['n']) for key, value in self.shown('days') if key == wanted)
+
+        words = 'erase', 't', '--where', 'key=ams/1'
+        self.assertRegex(self.edgelog(*words, '--dry-run').stdout, 'days also rest on u, .* would be computed again')
+        self.edgelog(*words, '--yes')
+        self.assertEqual((shown('ams/1'), shown('ams/2')), ([(DAYS[0], 1), (DAYS[1] - DAY, 1)], list(counts.items())))
+
+        stage.delete_records('u', 1)
+        words = 'erase', 't', '--where', 'key=ams/2'
+        self.assertRegex(self.edgelog(*words, '--dry-run').stdout, 'Those before .* cannot be computed again')
+
+    def test_the_next_tenant_has_results_although_a_table_gives_their_key(self):
+        self.stage.query('rents', 'SELECT room AS key, price AS n FROM t JOIN rooms ON room = t.key', 'from.t = {}', 'tables.rooms = "rooms.csv"')
+        self.reprice(10)
+        self.enter('ams/1', DAYS[0], 7)
+        self.stage.start()
+        found = self.stage.results('rents')
+        eventually(lambda: found.values('n'), [10])
+        self.edgelog('erase', 't', '--where', 'key=ams/1', '--yes')
+        self.assertEqual(self.shown('rents'), [])
+        self.enter('ams/1', now(), 1)
+        eventually(lambda: found.values('n'), [10, 10])
+        self.edgelog('lake', 'erasures', '--repeat', '/dev/null', '--yes')  # It hides all that the stored requests cover.
+        self.assertEqual(self.shown('rents'), [('ams/1', {'n': 10})])
 
     def test_a_window_that_has_lost_records_keeps_its_result_and_is_reported(self):
         self.stage.query('days', *COUNTS, 'window = "1d"')
