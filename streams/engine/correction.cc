@@ -14,6 +14,11 @@ Correction::Correction(Evaluator& evaluator, Ranges windows, Millis empty_from, 
   static_cast<void>(store_.drop_before(pending_.first_from(no_time).value_or(no_time)));
 }
 
+void Correction::spare_alarms(const std::string& directory) {
+  with_erased_.emplace(query_, directory).run_empty_from(store_.empty_from());
+  static_cast<void>(with_erased_->drop_before(pending_.first_from(no_time).value_or(no_time)));  // likewise
+}
+
 Status Correction::take_written(const Output& result) {
   if (pending_.overlaps({result.time, result.time + 1})) store_.written().add(result);
   return store_.relieve();
@@ -27,6 +32,7 @@ Status Correction::take_row(const Event& event, std::size_t source, bool started
   if (!row) return Ok{};
   if (histories_) histories_->note_readings(*row);
   if (row->unrelated) return Ok{};
+  if (with_erased_) TRY(with_erased_->add(query_.windows.pane_of(event.time), *row, started));
   return store_.add(query_.windows.pane_of(event.time), *row, started);
 }
 
@@ -43,7 +49,19 @@ Status Correction::take(const Event& event, std::int64_t origin, Millis now, std
     if (usable) TRY(take_row(event, i, started, usable));
     if (!usable && before_edit) unusable_.add({reached.from, reached.to - source.silence});
   }
+  if (with_erased_) TRY(with_erased_->relieve());
   return store_.relieve();
+}
+
+Status Correction::take_erased(const Event& event, std::int64_t origin, Millis now) {
+  if (!with_erased_ || !evaluator_.time_fault(event, now).empty()) return Ok{};
+  const bool started = event.time >= query_.start && event.offset >= origin;
+  std::string fault;
+  TRY(evaluator_.decode_for_all(event, started, fault, [&](const StoredRow& row) -> Status {
+    if (!pending_.overlaps(windows_reached(query_, query_.sources[row.source], event.time))) return Ok{};
+    return with_erased_->add(query_.windows.pane_of(event.time), row, started);
+  }));
+  return with_erased_->relieve();
 }
 
 void Correction::allow_for(Expiry expiry, bool by_site) {
@@ -160,6 +178,10 @@ Result<bool> Correction::correct_next() {
     const std::size_t first = evaluator_.outbox().results.size();
     TRY(correct_sites(*window));
     causes_.mark(evaluator_.outbox().results, first, *window);  // S17
+    if (with_erased_) {
+      TRY(evaluator_.keep_alarms_of(*with_erased_, *window, end_of_time, first));
+      TRY(with_erased_->drop_before(query_.windows.next(*window)));
+    }
     pending_.take({*window, query_.windows.next(*window)});
     TRY(store_.drop_before(query_.windows.next(*window)));
     return true;

@@ -19,6 +19,10 @@ class Correction {
   void allow_for(Expiry expiry, bool by_site);
   // Before the first record. It is Engine::redo().
   void redo(Range windows);
+  // Before the first record. A late record then raises only the alarms that it would raise beside those of
+  // take_erased(). Otherwise a door that arrives late, with a badge that is erased, would pass for a break-in.
+  void spare_alarms(const std::string& directory);
+  bool spares_alarms() const { return with_erased_.has_value(); }
   // After allow_for(), for each record. `delivery` may be left out if no window is before `complete_from`.
   void note(const Event& event, bool is_late, const std::optional<Delivery>& delivery);
   // After the last record. Returns the windows that retention keeps from being corrected, beyond those of single sites.
@@ -28,6 +32,7 @@ class Correction {
   Status take_written(const Output& result);
   // `origin` and `edited` are those of its partition's checkpoint.
   Status take(const Event& event, std::int64_t origin, Millis now, std::int64_t edited = 0);
+  Status take_erased(const Event& event, std::int64_t origin, Millis now);
 
   // Computes one window into the outbox; false if none is left.
   Result<bool> correct_next();
@@ -50,6 +55,7 @@ class Correction {
   const Query& query_;
   Ranges pending_, unusable_;
   WindowStore store_;
+  std::optional<WindowStore> with_erased_;  // see spare_alarms()
   Range redo_;
   Causes causes_;
   std::int64_t rejected_ = 0;

@@ -358,7 +358,8 @@ Status Engine::open_from(Millis window) {
     input.saved.closed_at = std::max(input.saved.closed_at, input.position);
     while (!input.needs.empty() && input.needs.front().until <= window) input.needs.pop_front();
   }
-  return keep_from(evaluator_.uses_previous() ? window : windows_.pane_of(window - query_.late));
+  if (evaluator_.uses_previous()) return keep_from(window);
+  return keep_from(std::max(windows_.pane_of(window - query_.late), std::min(window, erased_until_)));
 }
 
 Status Engine::keep_from(Millis window) {

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <array>
 #include <iterator>
+#include <span>
 #include "streams/engine/late_sites.h"
 #include "streams/query/site_clocks.h"
 
@@ -179,7 +180,9 @@ bool Evaluator::may_start_window(WindowStore& store, Millis window) const {
   return locality() != Locality::site_plainly && !store.written().has(window);
 }
 
-Result<std::set<std::string>> Evaluator::alarming_keys(WindowStore& store, Millis window, Millis known_until) {
+Status Evaluator::keep_alarms_of(WindowStore& store, Millis window, Millis known_until, std::size_t first) {
+  const auto is_news = [](const Output& result) { return !result.again && would_raise_alarm(result); };
+  if (std::ranges::none_of(std::span(outbox_.results).subspan(first), is_news)) return Ok{};
   const std::size_t dead_letters = outbox_.dead_letters.size();
   const Rejections rejections = rejections_;
   auto results = TAKE(results_of(store, window, known_until));
@@ -188,7 +191,9 @@ Result<std::set<std::string>> Evaluator::alarming_keys(WindowStore& store, Milli
   std::set<std::string> keys;
   for (Output& result : results)
     if (would_raise_alarm(result)) keys.insert(std::move(result.key));
-  return keys;
+  for (Output& result : std::span(outbox_.results).subspan(first))
+    result.again |= would_raise_alarm(result) && !keys.contains(result.key);
+  return Ok{};
 }
 
 Status Evaluator::correct_window(WindowStore& store, Millis window, const KeyFilter& only) {

@@ -62,8 +62,8 @@ class Evaluator {
   // `show` is called before a window runs, and gives the tables the rows of its time.
   void use_past_tables(std::function<Status(Millis window)> show) { show_tables_ = std::move(show); }
   Status run_window(WindowStore& store, Millis window);
-  // The keys for which these rows would raise an alarm. It writes nothing.
-  Result<std::set<std::string>> alarming_keys(WindowStore& store, Millis window, Millis known_until);
+  // The window's results in the outbox, from `first` on, raise only the alarms that these other rows would raise too.
+  Status keep_alarms_of(WindowStore& store, Millis window, Millis known_until, std::size_t first);
   // For a window that had closed before.
   Status correct_window(WindowStore& store, Millis window, const KeyFilter& only);
   // For a window that is still open at `known_until`. Its dead letters wait until it closes.

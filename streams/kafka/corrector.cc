@@ -79,6 +79,7 @@ Status Corrector::begin() {
   correction_.emplace(evaluator_, engine_.dirty().take({first, end}), engine_.store().empty_from(),
                       task_.environment.data);
   correction_->redo(engine_.redo());
+  if (!query_.alarm.empty() && changes_.has_erased()) correction_->spare_alarms(task_.environment.data);
   is_continued_ = engine_.dirty().overlaps({no_time, engine_.kept_from()});
   LOG(info, "{}: reading {} again for {} windows from {} on", task_.name(), tables_ ? "the lake" : "the log",
       correction_->pending().count(query_.windows), show_time(first));
@@ -150,7 +151,9 @@ Status Corrector::take(const Record& record) {
   if (tables_ && tables_->repeats(*reader_, record)) return Ok{};
   const Input& input = inputs_.at(reader_->place(record.place));
   const Event event = changes_.booked(input.index, event_of(query_, *reader_, record));
-  if (!changes_.counts(input.index, event) || record.offset < input.cut) return Ok{};
+  if (!changes_.counts(input.index, event))
+    return event.import.empty() ? correction_->take_erased(event, input.origin, now_) : Ok{};
+  if (record.offset < input.cut) return Ok{};
   return take_event(input, event, reads_all_ ? std::optional(delivery_of(*reader_, record)) : std::nullopt);
 }
 

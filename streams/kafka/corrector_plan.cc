@@ -51,6 +51,7 @@ Status Corrector::choose_offsets(bool by_site, Millis ahead) {
     std::int64_t& offset = from_[place] = from->at(place);
     // If retention has passed the cut, the scan fails, and the next one has a newer version of the table.
     if (tables_ && tables_->has(place.topic)) offset = input.cut = tables_->cut(place);
+    if (correction_->spares_alarms()) offset = std::min(offset, from->at(place));  // Only the log has erased records.
     if (margin_before(query_, place.topic) + query_.silence == 0) offset = std::max(offset, input.origin);
     until_[place] = ends->at(place);
   }

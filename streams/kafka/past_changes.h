@@ -5,6 +5,7 @@
 //
 // An entry of the list is *taken* once its windows are dirty, and *obeyed* once they are corrected. Checkpoints store
 // how far both have come, and `edgelog erase` waits for the second.
+#include <algorithm>
 #include <vector>
 
 #include "streams/engine/engine.h"
@@ -30,6 +31,8 @@ class PastChanges {
     if (event.offset >= counted_from_[input]) event.book_reading(query_);
     return event;
   }
+  // Whether any record of the inputs is erased.
+  bool has_erased() const { return !std::ranges::all_of(erased_, &ErasedOffsets::empty); }
   const UndoneList& list() const { return list_; }
   // Makes consumption() follow the entries that are taken. The evaluator computes no window after this object's end.
   void give_replacements_to(Evaluator& evaluator) const;

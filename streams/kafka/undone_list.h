@@ -26,6 +26,7 @@ class ErasedOffsets {
   std::int64_t entry_of(std::int64_t offset, Millis timestamp) const {
     return offset > last_ ? no_entry : look_up(offset, timestamp);
   }
+  bool empty() const { return entries_.empty(); }
 
  private:
   std::int64_t look_up(std::int64_t offset, Millis timestamp) const;

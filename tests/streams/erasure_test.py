@@ -221,6 +221,32 @@ class Erasures(live.TestCase):
             {'ams/back': {'edgelog.alarm'}, 'ams/front': {'edgelog.again'}},
         )
 
+    def test_a_late_door_whose_badge_is_erased_raises_no_alarm(self):
+        """The query has the rows of the second window in memory, and reads the first from the log."""
+        stage, times = self.stage, (TODAY - 9 * DAY, TODAY - DAY)
+        stage.topic('opened')
+        unbadged = 'SELECT key, 1 AS n FROM opened WHERE key NOT IN (SELECT key FROM t)'
+        lines = CARD, 'from.opened = {}', 'window = "1h"', 'late = "5d"', 'alarm = "No badge"', 'start = "earliest"'
+        stage.query('unbadged', unbadged, *lines)
+        stage.send('opened', {}, TODAY - 4 * DAY, key='ams/first')
+        for at in times:
+            self.enter('ams/front', at, 7)
+        self.erase()
+        stage.start()
+        found, wanted = Marked(stage, 'unbadged'), {('ams/first', TODAY - 4 * DAY): True}
+
+        def alarming():
+            results = zip(found.all(), found.marks, strict=True)
+            return {(key, row['window_start_ms']): 'edgelog.alarm' in marks for (key, row), marks in results}
+
+        eventually(alarming, wanted)
+        for at in times:
+            for door in ('front', 'back'):
+                stage.send('opened', {}, at, key=f'ams/{door}')
+                wanted[f'ams/{door}', at] = door == 'back'
+        stage.flush()
+        eventually(alarming, wanted)
+
     def test_the_next_holder_keeps_the_windows_that_look_back_into_the_period(self):
         self.stage.query('use', 'SELECT key, total(consumption(card)) AS n FROM t GROUP BY key', CARD, 'window = "1d"')
         for hours in range(1, 72, 6):
