@@ -6,12 +6,16 @@
 
 #include "cli/pipeline/job_effects.h"
 #include "common/io/loop.h"
+#include "lake/reader/log_start.h"
 #include "streams/query/admission.h"
 
 namespace edgelog::ops::applying {
 namespace {
 
 using streams::Query;
+
+constexpr const char* after_deleted_results =
+    "set `start` to the present; retention has deleted earlier results, but sinks and lakes may have them";
 
 // Only its worker knows the zone of a file that names none.
 bool has_other_windows(const Query& old, const Query& now) {
@@ -73,13 +77,25 @@ class QueryCheck {
     return Ok{};
   }
 
+  // Whether retention may have deleted results that the query would write again. Sinks and lakes still have those.
+  Result<bool> repeats_deleted_results(const streams::EarlierResults& earlier, bool has_offsets) {
+    if (!cluster_.topic(query_.to)) return false;
+    const auto partitions = TAKE(read_partitions(cluster_, query_.to));
+    const std::int64_t deleted_before = log_complete_since_ms(cluster_, partitions);
+    if (deleted_before == 0) return false;
+    const auto first = streams::first_own_result(query_, earlier, io::wall_now().value());
+    return has_offsets || !first || (query_.windows ? query_.windows.end_of(*first) : *first) < deleted_before;
+  }
+
   // Windows that can be corrected continue after the last result by themselves.
   Status check_other_inputs() {
     if (query_.windows && !select_.uses_previous) return Ok{};
     if (std::ranges::any_of(versions_, [&](const Query* old) { return shares_input(*old, query_); })) return Ok{};
     const auto has_results = TAKE(has_record_since(cluster_, query_.to, query_.start));
-    if (!has_results) return Ok{};
-    return refuse(streams::repeats_other_inputs(query_, "set `start` to a time after the last of them"));
+    if (has_results)
+      return refuse(streams::repeats_other_inputs(query_, "set `start` to a time after the last of them"));
+    const auto had_results = TAKE(repeats_deleted_results(results_of(query_, query_), false));
+    return had_results ? refuse(streams::repeats_other_inputs(query_, after_deleted_results)) : Ok{};
   }
 
   // Different queries may share a topic. One that is gone and read the same input was most likely this one.
@@ -96,10 +112,12 @@ class QueryCheck {
       if (!is_predecessor(old)) continue;
       const auto first = streams::first_own_result(query_, results_of(*old.query, query_), io::wall_now().value());
       const auto repeats = TAKE(has_record_since(cluster_, query_.to, has_run() ? 0 : first.value_or(0)));
-      if (!repeats) continue;
+      const auto repeats_deleted = TAKE(repeats_deleted_results(results_of(*old.query, query_), has_run()));
+      if (!repeats && !repeats_deleted) continue;
       const std::string& name = old.query->name;
-      return refuse(streams::repeats_predecessor(
-          query_, name, fmt::format("remove {} first and then set `start` to a time after its last result", name)));
+      const char* const start = repeats ? "set `start` to a time after its last result" : after_deleted_results;
+      return refuse(
+          streams::repeats_predecessor(query_, name, fmt::format("remove {} first and then {}", name, start)));
     }
     return Ok{};
   }

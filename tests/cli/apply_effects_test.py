@@ -91,6 +91,17 @@ class Effects(PipelineServer):
         )
         self.assertEqual(self.rows(), 2)
 
+    def test_a_renamed_query_repeats_no_result_that_has_expired(self):
+        self.workers.start()
+        first = {'topics.toml': TOPICS, 'queries/copy.toml': QUERY, 'connect.toml': SINK}
+        self.apply(first)
+        self.edgelog('produce', 'climate', '--key', 'home/hall', stdin='{"n":1}\n')
+        harness.until(lambda: self.rows() == 1, 'the table has the result')
+        self.edgelog('topic', 'set', 'plain', '--retention', '1s', '--yes')
+        renamed = first | {'queries/copy.toml': None, 'queries/twin.toml': QUERY}
+        harness.until(lambda: 'retention has deleted earlier results' in self.plan(renamed, code=2), 'the result expires')
+        self.plan(renamed | {'queries/twin.toml': QUERY + 'start = "latest"\n'})
+
     def test_a_sink_that_follows_a_renamed_query_to_its_new_topic_asks(self):
         self.workers.start()
         sink = SINK + 'table = "plain"\n'
