@@ -104,6 +104,22 @@ def test_mistakes_change_nothing_and_a_later_site_gets_its_own_days():
     )
 
 
+@pytest.mark.full
+def test_killed_erasures_are_finished_and_raise_no_alarm():
+    passes(
+        step('read_meters', meters=('ams/flat-2', 'ams/flat-2/kitchen', 'ams/flat-20', 'nyc/flat-2'), when='3d 00:30'),
+        step('read_meters', meters=('ams/flat-2', 'nyc/flat-2'), when='35d 00:30'),
+        step('change_tenant', meter='ams/flat-20', tenant='Cedar'),
+        step('backdate_tenant', meter='ams/flat-20', days=(35, 1), kill='command'),
+        step('enter', site='ams', cards=(4712,), when='2d 00:00'),
+        step('erase_person', field='card', card=4712, kill='command'),  # before the late door's window is corrected
+        step('erase_period', meter='ams/flat-2', days=(36, 3), kill='lake'),
+        step('erase_meter', meter='ams/flat-2/kitchen', kill='streams', command='lake erase'),
+        step('erase_site', site='nyc', kill='sinks'),
+        database='postgres',
+    )
+
+
 def test_fixed_seeds():
     harness.scenario('tests.history.run', '--seeds', '1..2', '--jobs', 2, '--acts', 12, '--shrink', 0)
 

@@ -46,9 +46,10 @@ def check_preview(world, erasure, words, named):
         )
 
 
-def erase(world, erasure, *period, kill=None, group=()):
+def erase(world, erasure, *period, kill=None, command='erase'):
     """An operator who finds a program down gets the exit code 1, starts the program, and repeats the command."""
-    named, words = named_by(world, erasure), (*group, *erase_words(world, erasure, *period))
+    named, plain = named_by(world, erasure), erase_words(world, erasure, *period)
+    words = plain if command == 'erase' else ('lake', *plain[:-2])  # It has no --root, and its dry run lists the lake's rows.
     world.await_delivery()
     if world.down & {'streams', 'sinks', 'lake'}:
         if world.attempt(*words, '--yes', timeout='3s').code == 0:
@@ -56,7 +57,7 @@ def erase(world, erasure, *period, kill=None, group=()):
         for name in sorted(world.down - {'gateway'}):
             world.bring_up(name)
     elif 'gateway' not in world.down:
-        check_preview(world, erasure, words, named)
+        check_preview(world, erasure, plain, named)
     interrupt(world, words, kill, REQUESTS)
     world.performs(*words, '--yes')
     world.model.erase(erasure, now_ms())
@@ -75,7 +76,7 @@ def erase_list_of_cards(world, cards, kill):
 
 @act(weight=2, meter=METERS, kill=MISHAPS, command=('erase', 'erase', 'lake erase'))
 def erase_meter(world, meter, kill, command):
-    erase(world, Erasure(('energy',), 'key', (meter,)), kill=kill, group=command.split()[:-1])
+    erase(world, Erasure(('energy',), 'key', (meter,)), kill=kill, command=command)
 
 
 @act(weight=2, meter=METERS, days=itertools.combinations((40, 36, 35, 3, 2, 1), 2), kill=MISHAPS)
