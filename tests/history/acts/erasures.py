@@ -118,19 +118,19 @@ def erase_site(world, site, kill):
 
 @act(weight=1, what=('column', 'table'), card=CARDS)
 def erase_after_owner_renames(world, what, card):
-    """The erasure names what has vanished. The owner takes the rename back, and a second erasure finds the rows."""
+    """The erasure fails, and says where the rows are. The owner takes the rename back, and a second erasure finds the rows."""
     erasure, table, sql = Erasure(('doors',), 'card', (str(card),)), world.model.folder.table, world.database.sql
     world.bring_all_up()
     enter(world, 'ams', [card], 'now')
     settle(world)
-    old, new = ('card', 'badge') if what == 'column' else (table, 'archive')
+    new = 'badge' if what == 'column' else 'archive'
     sql(f'ALTER TABLE {table} RENAME {"COLUMN card" if what == "column" else ""} TO {new}')
     answer = world.attempt(*erase_words(world, erasure), '--yes')
     if what == 'table':
         sql(f'DROP TABLE IF EXISTS {table}')  # The sink may have made an empty one.
     sql(f'ALTER TABLE {table} RENAME COLUMN badge TO card' if what == 'column' else f'ALTER TABLE archive RENAME TO {table}')
-    is_named = any(re.search(rf'\b{old}\b', line) and 'if you have renamed' in line for line in answer.out.splitlines())
-    expect(is_named, 'an erasure names what has vanished', answer.text)
+    is_named = answer.code == 1 and re.search(rf'left .*\b{new}\b', answer.text)
+    expect(is_named, 'an erasure fails while a renamed table or column has its rows', answer.text)
     named = named_by(world, erasure)
     world.performs(*erase_words(world, erasure), '--yes')
     world.model.erase(erasure, now_ms())
