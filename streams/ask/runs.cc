@@ -57,7 +57,9 @@ bool is_aggregate_call(std::span<const Token> tokens) {
 std::string_view at_own_time_if_idle(const StoredRow& first, std::span<const meter::Step> steps, Millis end,
                                      std::string& buffer) {
   const Millis own = meter::read_at(first.time());
-  const auto counts = [](const meter::Step& step) { return step.used || step.in_doubt(); };
+  const auto counts = [](const meter::Step& step) {
+    return step.used || (step.in_doubt() && step.doubt != meter::Doubt::first_reading);
+  };
   std::string_view rest = first.row.cells;
   if (own >= end || std::ranges::any_of(steps, counts)) return rest;
   take_cell(rest);
@@ -210,7 +212,7 @@ Status RunMaker::count(std::size_t source, const KeyedRows::Group& meter, Made& 
   if (shortcut.folds() && !made.partials) made.partials.emplace(shortcut);
   MeterNumbers numbers(shortcut, query_.sources[source]);
   std::string all_cells, first_cells;
-  bool is_first = !query_.windows && groups_rows(query_);
+  bool is_first = period_.question().window.empty() && groups_rows(query_);
   std::optional<std::size_t> place;
   const ReplacementsOf replacements_of = [&](const std::string& field) {
     const auto& all = period_.question().replacements;
