@@ -19,6 +19,19 @@ std::string_view authorization_by(const http::Request& request, std::string_view
   return text::lower_case(text::take_until(header, ' ')) == scheme ? text::trim(header) : std::string_view();
 }
 
+std::string basic_login_in(const http::Request& request) {
+  return text::from_base64(authorization_by(request, "basic")).value_or("");
+}
+
+// Nothing unless the request has the proxy's secret. That has no colon, but a name from an identity provider may.
+std::optional<std::string> user_of_proxy(const http::Request& request, const std::string& secret) {
+  const std::string basic = basic_login_in(request);
+  const std::size_t last_colon = basic.rfind(':');
+  if (secret.empty() || last_colon == std::string::npos || !http::same_secret(basic.substr(last_colon + 1), secret))
+    return std::nullopt;
+  return last_colon > 0 ? basic.substr(0, last_colon) : std::string(request.header("x-forwarded-user"));
+}
+
 // The proxy appends the address that it saw. Whatever stands before it is the client's own claim.
 std::string address_behind_proxy(const http::Request& request) {
   constexpr std::size_t address_bytes_max = 64;
@@ -118,13 +131,14 @@ std::optional<http::Answer> Access::identify(const http::Request& request, Visit
   return std::nullopt;
 }
 
-std::optional<Visitor> Access::visitor_at(const http::Request& request, std::int64_t known_ms) {
-  const Instant now = io::boottime_now();
-  const Instant known_at = now + milliseconds(known_ms - io::wall_now().value());
-  const auto session = sessions_.valid_at(authorization_by(request, "bearer"), known_at, now);
+std::optional<Visitor> Access::visitor_at(const http::Request& request, Instant known_at) {
+  const auto proxied = user_of_proxy(request, settings_.proxy_secret);
+  const auto session = proxied ? sessions_.valid_by_proxy_at(*proxied, known_at)
+                               : sessions_.valid_at(authorization_by(request, "bearer"), known_at, io::boottime_now());
   if (!session) return std::nullopt;
-  Visitor visitor = visitor_of(*session, request.peer);
-  visitor.is_unchecked = true;
+  Visitor visitor = visitor_of(*session, proxied ? address_behind_proxy(request) : request.peer);
+  visitor.sees_events = false;
+  visitor.only_state_of = known_at;
   return visitor;
 }
 
@@ -133,15 +147,11 @@ Result<Session> Access::session_of(const http::Request& request, std::string& ad
   if (!takes_people()) return missing;
   if (const std::string_view token = authorization_by(request, "bearer"); !token.empty())
     return sessions_.by_token(token, io::boottime_now());
-  const std::string basic = text::from_base64(authorization_by(request, "basic")).value_or("");
+  const std::string basic = basic_login_in(request);
   if (basic.empty()) return missing;
-  const std::string& secret = settings_.proxy_secret;
-  // The secret has no colon, but a name from an identity provider may.
-  const std::size_t last_colon = basic.rfind(':');
-  if (!secret.empty() && last_colon != std::string::npos && http::same_secret(basic.substr(last_colon + 1), secret)) {
+  if (const auto name = user_of_proxy(request, settings_.proxy_secret)) {
     address = address_behind_proxy(request);
-    const std::string name(last_colon > 0 ? basic.substr(0, last_colon) : request.header("x-forwarded-user"));
-    auto session = sessions_.by_proxy(name, io::boottime_now());
+    auto session = sessions_.by_proxy(*name, io::boottime_now());
     if (!session && session.error().code == Code::locked) note("failed-login", "", address, "through the proxy");
     return session;
   }

@@ -24,8 +24,9 @@ struct Visitor {
   std::string name, address;  // as the audit trail names them
   // Events are a right of their own, because door events identify people.
   bool sees_state = false, sees_events = false;
-  Session session = {};       // Its person is null for a token, and on an open console.
-  bool is_unchecked = false;  // see Access::visitor_at()
+  Session session = {};  // Its person is null for a token, and on an open console.
+  // If its login could not be checked: the moment whose snapshot it may see. See Access::visitor_at().
+  std::optional<Instant> only_state_of = {};
 
   bool audits() const { return session.person && session.person->audits; }
   bool acts() const { return session.person && (session.person->administers || (scope() && scope()->acts)); }
@@ -44,9 +45,9 @@ class Access {
   bool takes_people() const { return !settings_.is_open() && cluster_.security.login; }
   // Fills in `visitor`, or returns the answer that refuses the request.
   std::optional<http::Answer> identify(const http::Request& request, Visitor& visitor);
-  // While the log is down, no login can be checked. Whoever was signed in at `known_ms` may still see the state of
-  // then.
-  std::optional<Visitor> visitor_at(const http::Request& request, std::int64_t known_ms);
+  // While the log is down, no login can be checked. Whoever was signed in at `known_at` may still see the state of
+  // then. That is no event, no device's name and no token, since the login may have been removed meanwhile.
+  std::optional<Visitor> visitor_at(const http::Request& request, Instant known_at);
   // As Sessions::renew().
   Instant renew(const Session& session) { return sessions_.renew(session, io::boottime_now()); }
   // Returns the visitor's own login to the brokers. A user of the proxy sends its password with the request.

@@ -26,6 +26,10 @@ http::Answer failure(const Error& error) {
   }
 }
 
+http::Answer only_last_state() {
+  return http::unavailable("The log does not answer, so only the last known state can be shown.");
+}
+
 // Returns why the route refuses this visitor, or null.
 const char* reason_to_refuse(const ApiRoute& route, const Visitor& visitor) {
   if (route.need == Need::trail)
@@ -91,7 +95,8 @@ http::Answer Api::answer(const http::Request& request) {
   std::optional<CaughtUp> ignored;
   if (const auto last = state_.watcher.snapshot();
       !last->log_error.empty() && last->at_ms >= 0 && !is_follower(request))
-    if (const auto known = state_.access.visitor_at(request, last->at_ms)) return answer_once(request, *known, ignored);
+    if (const auto known = state_.access.visitor_at(request, state_.watcher.read_at()))
+      return answer_once(request, *known, ignored);
   Visitor visitor;
   if (auto refusal = state_.access.identify(request, visitor)) return std::move(*refusal);
   if (is_follower(request)) return follow(request, std::move(visitor));
@@ -134,6 +139,7 @@ http::Answer Api::answer_once(const http::Request& request, const Visitor& visit
   const bool is_post = request.method == "POST";
   if (is_post != (route->need == Need::act)) return http::error(405, is_post ? "Expected GET." : "Expected POST.");
   if (auto refused = is_post ? refuse_foreign_post(request) : std::nullopt) return std::move(*refused);
+  if (visitor.only_state_of && route->need != Need::state) return only_last_state();
   if (const char* const reason = reason_to_refuse(*route, visitor))
     return {403, "application/json", document([&](Document& out) {
               out.put("error", reason);
@@ -145,8 +151,7 @@ http::Answer Api::answer_once(const http::Request& request, const Visitor& visit
   const auto turn = is_list ? lists_.take(visitor.name) : Turns::Turn();
   if (!turn) return failure(turn.error());
   const auto snapshot = state_.watcher.snapshot();
-  if (visitor.is_unchecked && (route->need != Need::state || snapshot->log_error.empty()))
-    return http::unavailable("The log does not answer, so only the last known state can be shown.");
+  if (visitor.only_state_of && *visitor.only_state_of != state_.watcher.read_at()) return only_last_state();
   const auto view = visitor.scope() ? views_.of(snapshot, *visitor.scope()) : nullptr;
   Visit visit(state_, request, visitor, *snapshot, view.get());
   visit.name = std::move(name);

@@ -54,6 +54,7 @@ Result<http::Answer> answer_lake(Visit& visit) {
   json::Reader reader;
   std::vector<Address> workers = visit.console.watcher.options().workers;
   if (workers.empty()) workers.push_back({"127.0.0.1", 8083});  // where a server has edgelog-connect
+  if (visit.visitor.only_state_of) workers.clear();             // Their figures would be newer.
   for (const Address& worker : workers) {
     const auto body = http::fetch(worker.host, worker.port, "/lakes", seconds(2));
     if (!body) continue;  // Only edgelog-connect has this page. Silent workers are named below.

@@ -2,7 +2,7 @@
 import { withCode } from './faults.js';
 import { state } from './jobs.js';
 import { rowsDownload } from './sheet.js';
-import { none, stateMark } from './sources.js';
+import { isDown, none, stateMark } from './sources.js';
 import { ago, count, h, link, plural, section, size, status, table, time } from './ui.js';
 
 export const load = (_, api) => api('lake');
@@ -88,7 +88,7 @@ const unreported = (job) =>
     `The lake ${job.name}: `,
     state(job),
     job.state === 'running'
-      ? ['. To see its tables, add its worker’s admin address to ', h('code', {}, 'workers'), '.']
+      ? !isDown() && ['. To see its tables, add its worker’s admin address to ', h('code', {}, 'workers'), '.']
       : [', ', withCode(job.reason)],
   );
 

@@ -115,10 +115,17 @@ Result<Session> Sessions::by_saved_token(std::string_view token, Instant now) {
 }
 
 std::optional<Session> Sessions::valid_at(std::string_view token, Instant known_at, Instant now) {
-  if (saved_ && SavedSessions::is_saved(token) && !saved_->open(token)) return std::nullopt;
+  const bool is_saved = saved_ && SavedSessions::is_saved(token);
+  if (is_saved && !saved_->open(token)) return std::nullopt;
   const Lock lock(mutex_);
   const Kept* const kept = find_current(key_of("token", token), known_at);
-  return kept != nullptr && now < kept->began + lifetime ? std::optional(kept->session) : std::nullopt;
+  return kept != nullptr && (is_saved || now < kept->began + lifetime) ? std::optional(kept->session) : std::nullopt;
+}
+
+std::optional<Session> Sessions::valid_by_proxy_at(const std::string& name, Instant known_at) {
+  const Lock lock(mutex_);
+  const Kept* const kept = find_current(key_of("proxy", name), known_at);
+  return kept != nullptr ? std::optional(kept->session) : std::nullopt;
 }
 
 Status Sessions::log_out(std::string_view token) {

@@ -46,6 +46,8 @@ class Sessions {
   Result<Session> by_token(std::string_view token, Instant now);
   // The token's session, if it could have seen what was known at `known_at`. It does not ask the brokers.
   std::optional<Session> valid_at(std::string_view token, Instant known_at, Instant now);
+  // The same for a name that the proxy vouches for.
+  std::optional<Session> valid_by_proxy_at(const std::string& name, Instant known_at);
   Status log_out(std::string_view token);
   // Checks the session ahead of time, if its `renew_at` has come, so that its next request need not. A refusal ends it.
   // Returns when to call again, which is later than `now`.

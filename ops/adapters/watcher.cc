@@ -38,6 +38,11 @@ std::shared_ptr<const Snapshot> Watcher::snapshot() const {
   return snapshot_;
 }
 
+Instant Watcher::read_at() const {
+  const std::lock_guard lock(mutex_);
+  return read_at_;
+}
+
 Timeline Watcher::throughput() const {
   const std::lock_guard lock(mutex_);
   return throughput_;
@@ -63,6 +68,7 @@ void Watcher::run() {
     next->alerts = alerts_of(*next);
     std::unique_lock lock(mutex_);
     snapshot_ = next;
+    if (next->log_error.empty()) read_at_ = io::boottime_now();
     readiness_.report("log", next->log_error);
     woken_.wait_for(lock, std::chrono::nanoseconds(options_.refresh.value()), [this] { return stopping_ || hurried_; });
     if (std::exchange(hurried_, false))

@@ -27,6 +27,8 @@ class Watcher {
   const http::Readiness& readiness() const { return readiness_; }
   // While the log does not answer: the last figures, with `log_error`.
   std::shared_ptr<const Snapshot> snapshot() const;
+  // When the newest figures had been read. Ask after snapshot(), so that they are no newer than that.
+  Instant read_at() const;
   Timeline throughput() const;                   // events per second, backlog at the sites
   Timeline lag(const std::string& group) const;  // in events, in milliseconds
   // Takes the next snapshot as soon as `edgelog watch` may have acted on a change.
@@ -44,6 +46,7 @@ class Watcher {
   mutable bool hurried_ = false;
   std::atomic<bool> stopping_{false};
   std::shared_ptr<const Snapshot> snapshot_ = std::make_shared<Snapshot>();
+  Instant read_at_ = never;
   Timeline throughput_;
   std::map<std::string, Timeline> lags_;
   std::thread thread_;

@@ -55,6 +55,14 @@ TEST_F(SessionsTest, InAnOutageASessionSeesOnlyWhatWasKnownWhileItWasConfirmed) 
   EXPECT_FALSE(sessions.valid_at(token, second(49), second(3000)));
 }
 
+TEST_F(SessionsTest, TheSameHoldsForAUserOfTheProxy) {
+  Sessions proxied{[](const std::string& name, const auto&) -> Result<Person> { return Person{name}; }};
+  ASSERT_TRUE(proxied.by_proxy("ada", second(0)));
+  EXPECT_TRUE(proxied.valid_by_proxy_at("ada", second(49)));
+  EXPECT_FALSE(proxied.valid_by_proxy_at("ada", second(50)));
+  EXPECT_FALSE(proxied.valid_by_proxy_at("bob", second(49)));
+}
+
 TEST_F(SessionsTest, ARenewalSparesTheNextRequestItsCheckAndDelaysNoRefusal) {
   const std::string token = log_in();
   const Session session = *sessions.by_token(token, second(1));
