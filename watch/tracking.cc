@@ -1,12 +1,10 @@
 // The thread that follows the events and keeps edgelog.devices.
 #include <fmt/core.h>
 
-#include <ranges>
 #include <set>
 
 #include "common/base/log.h"
 #include "ops/devices/rows.h"
-#include "ops/devices/whole_device.h"
 #include "ops/kafka/follower.h"
 #include "ops/kafka/replacements.h"
 #include "ops/kafka/table_writer.h"
@@ -15,6 +13,7 @@
 #include "ops/model/object.h"
 #include "watch/board.h"
 #include "watch/event_feed.h"
+#include "watch/new_limits.h"
 
 namespace edgelog::ops::watch {
 namespace {
@@ -74,7 +73,7 @@ class Tracking {
     TRY(own_rows_.read_on([&](const EventView& record) {
       tracker_->learn_duties(record);
       has_new_replacements_ |= marks_.read(json_, record);
-      if (record.key().starts_with(rule_prefix)) note_caretakers_rule(record);
+      if (record.key().starts_with(rule_prefix)) new_limits_.note(json_, record);
       if (registry_.names().read(json_, record)) return true;
       if (read_interval_row(registry_, json_, record) || record.key().starts_with('/')) return true;
       if (!record.record.value) {
@@ -88,30 +87,11 @@ class Tracking {
     return devices_.flush();
   }
 
-  void note_caretakers_rule(const EventView& record) {
-    const Object rule = Object::parse(json_, record.value());
-    const std::string site = rule.text("site"), key = rule.text("devices", Registry::key_bytes_max);
-    if (!site.empty() && key.starts_with(site + '/')) newly_ruled_.emplace(site, key.substr(site.size() + 1));
-  }
-
-  // Call it when all events have been read, so that no newer one precedes the rule. A silent device's value is too old.
+  // Call it when all events have been read, so that no newer one precedes the rule.
   void offer_latest_events() {
-    if (newly_ruled_.empty() || !board_.untried.load().empty()) return;
-    EventPlaces places;
-    for (const auto& [site_name, name] : std::exchange(newly_ruled_, {})) {
-      const auto site = registry_.sites().find(site_name);
-      if (site == registry_.sites().end()) continue;
-      for_each_device(site->second, [&](const WholeDevice& device) {
-        if (device.name == name && !device.silent() && !device.offline()) add_latest_places(device, places);
-      });
-    }
-    board_.untried.store(std::move(places));
-  }
-
-  void add_latest_places(const WholeDevice& device, EventPlaces& places) const {
-    for (const Device* key : device.keys)
-      for (const Latest& latest : std::views::reverse(key->latest))
-        places.emplace_back(registry_.source(latest.source), latest.offset);
+    if (board_.untried.load().empty())
+      if (EventPlaces places = new_limits_.next_places(registry_); !places.empty())
+        board_.untried.store(std::move(places));
   }
 
   // A failure must not stop the watching of devices. If the topic was deleted, it gets all of them again.
@@ -216,7 +196,7 @@ class Tracking {
   Follower own_rows_{cluster_, devices_topic};
   TableWriter devices_{cluster_, devices_topic}, sites_{cluster_, watch_topic};
   json::Reader json_;
-  std::set<std::pair<std::string, std::string>> newly_ruled_;  // sites and their devices
+  NewLimits new_limits_;
   MeterMarks marks_;
   bool has_new_replacements_ = false;
   Uuid undone_id_{};

@@ -266,7 +266,7 @@ std::vector<Command> device_commands() {
       {"name", "TEXT", "the name that people see; '' removes it"}, {"room", "TEXT", "its room; '' removes it"},
       {"file", "FILE", "names and rooms of many devices: CSV with the columns site, device, given_name and given_room"},
       {"encoding", "NAME", "of --file, such as windows-1252; default: what a byte-order mark names, or else UTF-8"},
-      {"dry-run", "", "with --file: only tell what would change"}, {"yes", "", "with --file: replace names and rooms without asking"}},
+      {"dry-run", "", "with --file: only tell what would change"}, {"yes", "", "do not ask before --file replaces names and rooms, or a limit covers other devices"}},
      {"ams-0042/cellar --alarm water_leak --field decoded.leakage_status --when leak",
       "'*/freezer*' --field temperature_c --above -15 --for 10m", "'*/freezer*' --field temperature_c --above -5 --add",
       "'*/freezer*' --field temperature_c --remove",

@@ -4,6 +4,7 @@
 #include <set>
 
 #include "cli/commands/call.h"
+#include "cli/commands/consent.h"
 #include "cli/commands/device.h"
 #include "cli/commands/pipeline.h"
 #include "cli/fleet/signer.h"
@@ -50,7 +51,27 @@ bool quiets_events(const DeviceRule& rule) {
 struct RuleReach {
   std::int64_t devices = 0, examined = 0, with_field = 0, alarming = 0;
   std::set<std::string> other_fields;
+  std::vector<std::string> limited;  // the devices whose latest values a limit would judge
 };
+
+bool is_limit(const DeviceRule& rule) {
+  return rule.test == DeviceRule::Test::above || rule.test == DeviceRule::Test::below;
+}
+
+bool has_own_limit(const Rules& known, const DeviceRule& rule, const Reading& reading) {
+  return std::ranges::any_of(known.matching(reading.key, reading.topic), [&](const Rules::Entry* entry) {
+    const DeviceRule& own = entry->rule;
+    return !own.of_caretaker() && own.test == rule.test && own.field_in(reading.key) == reading.field &&
+           own.devices.starts_with(rule.devices + '/') && !own.devices.contains('*');
+  });
+}
+
+void add_limited(const Rules& known, const DeviceRule& rule, const DeviceRow& row, RuleReach& reach) {
+  const auto is_judged = [&](const Reading& one) {
+    return rule.covers(one.key) && rule.field_in(one.key) == one.field && !has_own_limit(known, rule, one);
+  };
+  if (is_limit(rule) && std::ranges::any_of(row.readings, is_judged)) reach.limited.push_back(row.key());
+}
 
 // The latest values of the first devices tell whether the field is spelt right.
 Result<RuleReach> reach_of(Call& call, const Registry& registry, const std::vector<DeviceRule>& rules) {
@@ -66,6 +87,7 @@ Result<RuleReach> reach_of(Call& call, const Registry& registry, const std::vect
   }
   TRY(fetch_readings(call.cluster(), rows));
   for (const DeviceRow& row : rows) {
+    add_limited(registry.detectors().rules, rules[0], row, reach);
     bool has_field = false, alarming = false;
     for (const Reading& reading : row.readings) {
       if (reach.other_fields.size() < fields_max) reach.other_fields.insert(reading.field);
@@ -110,8 +132,23 @@ void tell_reach(const RuleReach& reach, const DeviceRule& rule) {
         fmt::format("edgelog: warning: no matching device has the field \"{}\" among its latest values, which are {}",
                     rule.field, joined({reach.other_fields.begin(), reach.other_fields.end()}))));
   if (reach.alarming > 0)
-    tell(fmt::format("The latest value of {} is alarming. The rule applies from each device's next event.",
-                     plural(reach.alarming, "device")));
+    tell(fmt::format("The latest value of {} is alarming. {}", plural(reach.alarming, "device"),
+                     is_limit(rule) ? "The limit is tried on it now, unless the device is silent."
+                                    : "The rule applies from each device's next event."));
+}
+
+// Whoever names a thermometer hardly means the freezer whose key stands below it.
+Status ask_about_other_devices(const Call& call, const DeviceRule& rule, std::vector<std::string> limited) {
+  if (std::erase(limited, rule.devices) == 0 || limited.empty()) return Ok{};
+  Consequences consequences;
+  consequences.warn(fmt::format("A rule covers the keys below {}, so this limit would also judge {}:", rule.devices,
+                                plural(std::ssize(limited), "other device")));
+  consequences.list(limited);
+  consequences.tell(
+      "To spare them, first give each its own limit of this kind, or set this one on the device's page in the "
+      "console.");
+  TRY(consequences.agreed(call, rule.devices));
+  return Ok{};
 }
 
 Status check_zones(const DeviceRule& rule, const Registry& registry, const Snapshot& snapshot) {
@@ -242,6 +279,7 @@ Status set_device_rule(Call& call) {
   const auto changes =
       TAKE(plan_rules(registry.detectors().rules, rules, call.has("add") ? Saving::add : Saving::replace));
   const auto reach = reach_of(call, registry, rules);
+  if (reach && changes.replaced.empty()) TRY(ask_about_other_devices(call, first, reach->limited));
   for (const DeviceRule& rule : rules) note_in_trail(call, "set", rule, registry);
   TRY(write_rules(call, changes));
   TRY(end_mutes(call, outdated_mutes(snapshot.mutes, registry, changes.replaced, rules)));

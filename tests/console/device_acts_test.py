@@ -2,7 +2,7 @@
 
 import pytest
 
-from tests.support.estate import basic, bearer, estate, password_of, until
+from tests.support.estate import PROXY_SECRET, basic, bearer, estate, password_of, until
 
 pytestmark = pytest.mark.usefixtures('furnished_estate')
 
@@ -46,6 +46,21 @@ def test_a_limit_is_tried_at_once_and_stays_with_its_device():
     act('limit', **form, limit=14, replaces=limit['id'])  # as after a lost answer
 
 
+def test_an_operators_limit_is_tried_at_once_and_asks_before_it_covers_another_device():
+    report(**{'bakery': 14, 'bakery/chiller': 4, 'oven-1': 260, 'oven-2': 180})
+    estate.edgelog('device', 'set', '*/oven-*', '--field', 'temperature_c', '--above', '250')
+    until(lambda: alarms_of('oven-1') == ['temperature_c above 250'], 'a pattern judges the latest value')
+
+    limit = 'device', 'set', 'north/bakery', '--field', 'temperature_c', '--below', '15'
+    refused = estate.run(*limit)
+    assert refused.returncode == 2 and 'would also judge 1 other device' in refused.stderr
+    assert 'north/bakery/chiller' in refused.stderr and page_of('bakery')['operator_limits'] == []
+    estate.edgelog('device', 'set', 'north/bakery/chiller', '--field', 'temperature_c', '--below', '0')
+    estate.edgelog(*limit)
+    until(lambda: alarms_of('bakery') == ['temperature_c below 15'], 'the bakery is cold')
+    assert alarms_of('bakery/chiller') == alarms_of('oven-2') == []
+
+
 def test_a_lorawan_device_has_its_own_name_in_alarms_and_tables():
     estate.send('north', {'stream': 'climate', 'device': 'a840', 'dev_eui': 'a840', 'name': 'Sump', 'water_leak': True})
     (alarm,) = until(lambda: estate.api('alarms', 'admin', values=1, text='leak')['alarms'], 'it leaks')
@@ -81,7 +96,18 @@ def test_a_list_that_is_saved_as_a_file_is_a_download_in_the_trail():
 
 def test_whoever_was_signed_in_keeps_the_last_known_state_while_the_log_is_down():
     session = bearer(estate.post('login', user='caretaker', password=password_of('caretaker'))[1]['token'])
+    admin = bearer(estate.post('login', user='admin', password=password_of('admin'))[1]['token'])
+    proxied = basic('caretaker', PROXY_SECRET)
+    assert estate.api('lake', admin)['shows_token'] and estate.api('sites', proxied)['sites']
     estate.log.stop()
     until(lambda: estate.api('sites', session)['log_error'], 'the console notices')
-    assert [site['name'] for site in estate.api('sites', session)['sites']] == ['north']
-    assert 'only the last known state' in estate.api('devices', session, 503)['error']
+    for person in (session, proxied):
+        first, later = estate.api('sites', person), estate.api('sites', person)
+        assert [site['name'] for site in later['sites']] == ['north']
+        assert first['updated_ms'] == later['updated_ms'] < later['now_ms'] and later['down']['log']
+        assert 'only the last known state' in estate.api('devices', person, 503)['error']
+
+    # Nobody can tell now whether these logins still exist, so they get nothing that is not in that state.
+    assert not estate.api('lake', admin)['shows_token']
+    estate.api('alarms', admin, 403, values=1)
+    assert estate.post('acts/mute', admin, site='north', for_ms=60_000, why='Drill')[0] == 503

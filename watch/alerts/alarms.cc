@@ -180,7 +180,9 @@ void Alarms::apply_changed_rules(Now now) {
     for (auto at = sources_.lower_bound(plain); at != sources_.end() && at->first.first == plain.first; ++at) {
       const std::string& title = at->first.second;
       const bool of_rule = title == plain.second || title.starts_with(plain.second + '\n');
-      if (of_rule && open_alarm(at->second)) end(at->second, now.wall_ms, Ending::rule, now);
+      if (!of_rule || !open_alarm(at->second)) continue;
+      end(at->second, now.wall_ms, Ending::rule, now);
+      at->second.offset = at->second.time_ms = unknown;  // If the limit is set again, it judges the same event anew.
     }
   });
 }

@@ -124,7 +124,8 @@ void Sensing::try_new_limits(const EventView& event, const Origin& read_from, co
     const auto has_judged = [entry](const Detector& one) {
       return one.rule == entry->id && one.state != Detector::State::none;
     };
-    return !entry->rule.of_caretaker() || entry->rule.is_for_doors() ||
+    const DeviceRule::Test test = entry->rule.test;
+    return (test != DeviceRule::Test::above && test != DeviceRule::Test::below) ||
            (known != table_.by_key.end() && std::ranges::any_of(known->second, has_judged));
   });
   if (!event.from_agent || !read_fields(event, read_from.topic, sites, rules)) return;

@@ -40,7 +40,7 @@ class Sensing {
   void apply_changed_rules(const Retired& retired);
 
   void read(const EventView& event, const Origin& read_from, const Presences& sites, Now now, const Emit& emit);
-  // Takes a device's latest event again, for the caretakers' limits that have judged no value of its key yet.
+  // Takes a device's latest event again, for the limits that have judged no value of its key yet.
   void try_new_limits(const EventView& event, const Origin& read_from, const Presences& sites, Now now,
                       const Emit& emit);
   // Lets the rules' times elapse at the sites that deliver. Call it only when all events have been

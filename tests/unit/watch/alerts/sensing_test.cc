@@ -403,14 +403,24 @@ TEST_F(SensingTest, ACaretakersNewLimitJudgesTheLatestValueUnlessItHasSeenANewer
   EXPECT_EQ(titles(), std::vector{too_warm});
   EXPECT_THAT(listed("ams/slow"), ElementsAre("temperature_c above -15 waiting"));
 
-  set(limit("ams/freezer", "-14"));
-  turn();
-  try_new_limits(0);
-  turn();
-  EXPECT_THAT(listed("ams/freezer"), ElementsAre("temperature_c above -14 on"));
-  EXPECT_EQ(open_alarms(), 1U);
+  for (const char* edge : {"-14", "-15"}) {
+    set(limit("ams/freezer", edge));
+    turn();
+    try_new_limits(0);
+    pass(10'000);  // An alarm from an old event waits, in case its end follows.
+    EXPECT_THAT(listed("ams/freezer"), ElementsAre(fmt::format("temperature_c above {} on", edge)));
+    EXPECT_EQ(open_alarms(), 1U) << edge;
+  }
   degrees("-20");
   EXPECT_EQ(open_alarms(), 0U);
+}
+
+TEST_F(SensingTest, AnOperatorsNewLimitJudgesTheLatestValueToo) {
+  degrees("-9");
+  set(freezer_limit());
+  try_new_limits(0);
+  turn();
+  EXPECT_EQ(titles(), std::vector{too_warm});
 }
 
 TEST_F(SensingTest, ARuleThatMatchesNothingOrNoNumberSaysSo) {
