@@ -58,6 +58,7 @@ void SiteArchive::logged(std::string_view key, std::optional<std::string_view> v
     const auto page = told ? fleet::decode_coverage_page(told->report.input_coverage) : std::nullopt;
     known->page = page && has_hash(known->pages, page->id()) ? page->id() : "";
     known->reported_box = page ? page->box : "";
+    known->has_new_problem |= told && !told->report.problems.empty();
     if (!value) known->has_box = false;  // `edgelog agent forget` has accounted for it.
     return;
   }
@@ -111,7 +112,8 @@ std::optional<SiteArchive::Record> SiteArchive::claim(const std::string& agent, 
   reader_.clear(fleet_record.size(), 1);
   const json::Object told(reader_, fleet_record);
   const bool is_online = told.is_true("online");
-  if (is_online ? is_unreported || next.until < stored.until + claim_stored_every : told.integer("seen_ms") == 0)
+  const Duration due_after = std::exchange(known->second.has_new_problem, false) ? milliseconds(1) : claim_stored_every;
+  if (is_online ? is_unreported || next.until < stored.until + due_after : told.integer("seen_ms") == 0)
     return std::nullopt;
   if (!is_online) {
     for (const json::Object& stream : told.objects("streams"))

@@ -45,6 +45,8 @@ class SiteArchive {
     std::string reported_box;       // of its report's page, even if that is not kept
     fleet::PageRecord delivered{};  // the newest
     WallMillis box_since{};
+    // Readers trust no heartbeat from before the end of an input's outage, so only a stored claim outlasts it.
+    bool has_new_problem = false;
 
     bool knows_box(const std::string& box) const;
   };

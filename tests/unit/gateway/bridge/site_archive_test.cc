@@ -46,6 +46,22 @@ TEST_F(Archiving, TheGapOfAReplacedBoxBeginsWhereItWasComplete) {
   EXPECT_THAT(report("b").gap.value(), testing::HasSubstr(R"("backlog":30,"first_ts":440000,"last_ts":900000)"));
 }
 
+TEST_F(Archiving, WhatWasDeliveredIsStoredWhenAnInputFails) {
+  report("a");
+  EXPECT_FALSE(beat(true, 1000));
+  const fleet::Report failed{.run = run, .problems = {{"input mqtt", "connection refused"}}};
+  const std::string record = fleet::encode_report_record(fleet::encode(failed), 510'000, false);
+  archive.logged("report/ams", record);
+  EXPECT_TRUE(beat(true, 1000));
+  EXPECT_FALSE(beat(true, 1000));
+
+  fleet::Completeness reader({});
+  reader.take_site_record("report/ams", record);
+  reader.take_site_record(last_claim.key, last_claim.value);
+  reader.take("ams", R"({"v":1,"online":true})");
+  EXPECT_EQ(reader.claims().at("ams").until.value(), 440'000);
+}
+
 TEST_F(Archiving, ABoxThatStoppedEmptyLeavesNoGap) {
   report("a");
   beat(false, 500'001);
