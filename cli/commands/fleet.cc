@@ -17,6 +17,8 @@
 #include "ops/kafka/table_writer.h"
 #include "ops/kafka/topics.h"
 #include "ops/model/alerts.h"
+#include "ops/model/group_lag.h"
+#include "ops/model/last_seen.h"
 #include "ops/model/upgrades.h"
 
 namespace edgelog::ops::cli {
@@ -60,7 +62,7 @@ void print_agent(const Agent& agent) {
   std::vector<Cells> table{{"Agent", agent.name},
                            {"State", label(agent.state_name()) + (agent.reason().empty() ? "" : ": " + agent.reason())},
                            {"Health", health_text(agent)},
-                           {"Last seen", local_time_text(report.seen_ms > 0 ? report.seen_ms : unknown)},
+                           {"Last seen", local_time_text(last_seen_ms(agent))},
                            {"ETA", eta_text(agent)},
                            {"Link", link_text(report)},
                            {"Free disk", size_text(report.disk_free_bytes)},
@@ -145,7 +147,8 @@ void print_totals(const Snapshot& snapshot) {
     print_line("          The lake " + name +
                " has no copy on another disk. Copy the backup folder away each day, or name another disk: "
                "sudo edgelog setup HOST --backup FOLDER");
-  print_line(fmt::format("Groups    {} of lag, at most {}", plural(sum.lag, "event"), duration_text(sum.lag_ms)));
+  print_line(fmt::format("Groups    {}{} of lag, at most {}", lag_qualifier(snapshot.groups), plural(sum.lag, "event"),
+                         duration_text(sum.lag_ms)));
   print_jobs(snapshot);
   std::int64_t uncounted = 0;
   for (const Loss& loss : snapshot.losses) uncounted += loss.uncounted;
@@ -199,7 +202,7 @@ Status agent_list(Call& call) {
   const auto cells = [&](const Agent& a) -> Cells {
     return {a.name,
             label(a.state_name()),
-            age_text(a.report->seen_ms, snapshot.at_ms),
+            age_text(last_seen_ms(a), snapshot.at_ms),
             count_text(a.flow.backlog),
             age_text(a.flow.oldest_ms, a.report->seen_ms),
             rate_text(a.flow.sent_per_s),

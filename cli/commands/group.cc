@@ -7,6 +7,7 @@
 #include "cli/commands/commands.h"
 #include "cli/commands/group_owner.h"
 #include "ops/kafka/topics.h"
+#include "ops/model/group_lag.h"
 
 namespace edgelog::ops::cli {
 namespace {
@@ -83,7 +84,7 @@ Status group_list(Call& call) {
     return {g.name,
             group_state_text(g),
             count_text(std::ssize(g.members)),
-            count_text(g.lag),
+            (g.lag < 0 ? "" : lag_qualifier(g)) + count_text(g.lag),
             duration_text(g.lag_ms),
             joined(g.topics)};
   };
@@ -104,8 +105,9 @@ Status group_describe(Call& call) {
   const Group& group = groups[0];
   if (call.has("json")) return print_json([&](Document& out) { describe_fully(out, group); });
 
-  print_line(printable(fmt::format("{}: {}; lag {}, {}", group.name, group_state_text(group),
-                                   plural(group.lag, "event"), duration_text(group.lag_ms))));
+  print_line(printable(fmt::format("{}: {}; lag {}{}, {}", group.name, group_state_text(group),
+                                   group.lag < 0 ? "" : lag_qualifier(group), plural(group.lag, "event"),
+                                   duration_text(group.lag_ms))));
   if (group.expired > 0) print_line(fmt::format("Retention deleted {}.", plural(group.expired, "unread event")));
   if (group.type == "consumer") print_line(printable(protocol_text(group)));
   std::map<std::string, std::string> members;

@@ -1262,6 +1262,7 @@ components:
         agent: {type: string}
         state: {type: string}
         topic: {type: string}
+        keys: {type: array, items: {type: string}, description: 'Its own key and those of its channels, as far as they have events.'}
         last_key: {type: string}
         last_ms: {type: [integer, 'null'], format: int64}
         silent_after_ms: {type: [integer, 'null'], format: int64}
@@ -1626,6 +1627,7 @@ components:
             bundle_version: {type: string}
             since_ms: {type: [integer, 'null'], format: int64}
             seen_ms: {type: [integer, 'null'], format: int64}
+            last_seen_ms: {type: [integer, 'null'], format: int64, description: 'Its last heartbeat, or when it went offline.'}
             eta_ms: {type: [integer, 'null'], format: int64}
             lost: {type: [integer, 'null'], format: int64}
             gaps: {type: [integer, 'null'], format: int64}
@@ -2114,6 +2116,7 @@ components:
       type: object
       required: [lag, lag_ms]
       properties:
+        uncommitted: {type: integer, format: int64, description: 'Partitions with events that `lag` leaves out, since they have no commit.'}
         lag: {type: [integer, 'null'], format: int64}
         lag_ms: {type: [integer, 'null'], format: int64}
     DeviceTotals:

@@ -6,7 +6,7 @@ import { list, loader } from './list.js';
 import * as losses from './losses.js';
 import { mutedMark } from './mutes.js';
 import { siteName } from './names.js';
-import { lastSeen, none, stateMark } from './sources.js';
+import { none, stateMark } from './sources.js';
 import {
   ago,
   commands,
@@ -118,7 +118,7 @@ const columns = (now, rows) =>
       narrow: 'wide',
       cell: (a) => withCode(troubles(a).join('; ').slice(0, 160)),
     },
-    { id: 'seen', name: 'Last seen', num: true, sort: true, cell: (a) => ago(lastSeen(a), now) },
+    { id: 'seen', name: 'Last seen', num: true, sort: true, cell: (a) => ago(a.last_seen_ms, now) },
     { id: 'backlog', name: 'Backlog', num: true, sort: true, cell: waiting },
     rows.some(eta) && { id: 'eta', name: 'ETA', num: true, sort: true, cell: eta },
     rows.some((a) => a.gaps > 0) && {
@@ -178,7 +178,7 @@ const details = (a, context, { now } = context) =>
       a.notes.map((n) => h('li', { class: 'muted' }, withCode(`${n.subject}: ${n.text}`))),
     ),
     facts([
-      ['Last seen', ago(lastSeen(a), now)],
+      ['Last seen', ago(a.last_seen_ms, now)],
       ['Backlog', backlog(a)],
       oldest(a, a) && ['Oldest event', oldest(a, a)],
       eta(a) && ['ETA', eta(a)],

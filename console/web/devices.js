@@ -10,6 +10,7 @@ import { listBody } from './list.js';
 import * as logbook from './logbook.js';
 import { addQuietMeters, idOf, liveMeters } from './meters.js';
 import { muteList } from './mutes.js';
+import { instantsOf } from './period.js';
 import { beside } from './rooms.js';
 import * as sent from './sent.js';
 import * as series from './series.js';
@@ -252,8 +253,9 @@ function position(d) {
 
 function details(data, context) {
   const d = data.device,
+    instants = instantsOf(context.route.query),
     tab = ([id, [name]]) =>
-      Object.assign(link('devices', d.key, name, { tab: id }), { ariaCurrent: id === data.tab ? 'page' : null });
+      Object.assign(link('devices', d.key, name, { tab: id, ...instants }), { ariaCurrent: id === data.tab ? 'page' : null });
   const isJustAlarmed = d.alarms.length > 0 && d.state === 'ok'; // Its cards say that.
   const offered = { commands: data.has_commands, use: liveMeters(d).length > 0, logbook: isDoor(d) || data.tab === 'logbook' };
   return h(

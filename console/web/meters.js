@@ -33,7 +33,7 @@ function distinct(meters) {
 }
 
 const partName = (d, { key, field }) => deviceTitle(d) + key.slice(d.key.length).replace(`/${field}`, '');
-const isOf = (d, m) => `${m.key}/`.startsWith(`${d.key}/`);
+const isOf = (d, m) => m.key === d.key || d.keys.includes(m.key);
 const ofDevice = (d, m) => ({ ...m, device: d.key, name: partName(d, m) });
 
 export const liveMeters = (d) =>
@@ -176,7 +176,7 @@ export function render(site, devices, { redraw }) {
   const known = knownMeters(site, redraw),
     archived = archivedMeters(site, redraw),
     named = (m) => {
-      const [d] = devices.filter((one) => isOf(one, m)).sort((a, b) => b.key.length - a.key.length);
+      const d = devices.find((one) => isOf(one, m));
       return d ? { ...m, name: partName(d, m) } : m;
     };
   const inLake = (archived.answer?.meters ?? [])

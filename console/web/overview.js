@@ -58,7 +58,13 @@ const pipeline = ({ devices, sites, log, consumers, losses, role }, now) =>
         log.offline_partitions > 0 && status('critical', `${plural(log.offline_partitions, 'partition')} offline`),
       ),
     role !== 'viewer' &&
-      stage('Consumers', 'groups', count(consumers.lag), 'events of lag', `Highest time lag: ${duration(consumers.lag_ms)}`),
+      stage(
+        'Consumers',
+        'groups',
+        count(consumers.lag),
+        `events of lag${consumers.uncommitted ? ', or more' : ''}`,
+        `Highest time lag: ${duration(consumers.lag_ms)}`,
+      ),
     stage('Losses', 'losses', count(losses.lost), 'events lost', plural(losses.dead_letters, 'dead letter')),
   );
 

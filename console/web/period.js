@@ -72,12 +72,11 @@ export function periodOf(query) {
 }
 
 // The instants of what a page shows, as a link that will show the same.
-export function periodText({ from_ms, to_ms }, now = Date.now()) {
+// A page that goes by days gives them as `members` of that link.
+export function periodText({ from_ms, to_ms }, now = Date.now(), members = { from_ms: from_ms || 0, to_ms: to_ms || now }) {
   if (!from_ms && !to_ms) return '';
   const [path, query] = location.hash.split('?'),
-    fixed = new URLSearchParams(query);
-  fixed.set('from_ms', from_ms || 0);
-  fixed.set('to_ms', to_ms || now);
+    fixed = new URLSearchParams({ ...Object.fromEntries(new URLSearchParams(query)), ...members });
   const text = `${from_ms ? time.date(from_ms) : 'Everything'} to ${time.date(to_ms || now)}`;
   return h('p', { class: 'instants' }, h('a', { href: `${path}?${fixed}`, title: 'A link to this period' }, text));
 }
@@ -143,6 +142,12 @@ export function periodTools(query, change) {
 
 // The members of an address that choose a period. A change of one ends a link's instants.
 export const periodChoices = ['period', 'from', 'to', 'since', 'until', 'night', 'dusk', 'dawn'];
+
+// What the link to another tab must carry, whose periods have other names. "The last 7 days" has no fixed instants.
+export const instantsOf = (query) =>
+  fixedPeriod(query) ??
+  namedPeriod(query) ??
+  ([query.period, query.from].includes('dates') && query.since && query.until ? chosenDays(query) : {});
 
 // What a link must carry to show the same time.
 export const periodParts = (query) =>

@@ -12,7 +12,7 @@ import * as temperatures from './rooms.js';
 import * as thermometers from './thermometers.js';
 import { mutedMark, muteList } from './mutes.js';
 import { doorQuestions, doubt, loadSite, siteTitle } from './site.js';
-import { doubtOf, lastSeen, none, stateMark } from './sources.js';
+import { doubtOf, none, stateMark } from './sources.js';
 import { ago, commands, count, h, heading, label, link, number, plural, section, status, table, word } from './ui.js';
 import { devicePlace, deviceTitle, isDoor, isMinor, plainTitle, presentValues, shown } from './values.js';
 
@@ -197,7 +197,7 @@ const agents = (s) =>
       { name: 'Agent', narrow: 'main', cell: (a) => link('agents', a.name) },
       { name: 'State', narrow: 'side', cell: state },
       { name: 'Problem', narrow: 'wide', cell: (a) => withCode([a.reason, a.claim, ...a.problems].filter(Boolean).join('; ')) },
-      { name: 'Last seen', num: true, cell: (a) => ago(lastSeen(a), s.now_ms) },
+      { name: 'Last seen', num: true, cell: (a) => ago(a.last_seen_ms, s.now_ms) },
       { name: 'Backlog', num: true, cell: (a) => count(a.backlog) },
       { name: 'Version', cell: (a) => a.software },
     ],

@@ -57,12 +57,6 @@ export const stateMark = (level, text, ...sources) =>
   level === 'ok' && isDown(...sources) ? status('warning', 'Not known') : status(level, text);
 
 /**
- * A quiet agent's heartbeats are rare, but its link stood until it went offline.
- * @param {{state: string, seen_ms: number | null, since_ms: number | null}} agent
- */
-export const lastSeen = ({ state, seen_ms, since_ms }) => (state === 'offline' ? Math.max(seen_ms ?? 0, since_ms ?? 0) : seen_ms);
-
-/**
  * The banner of every page.
  * @param {number} shownMs How long the answer has been on the page.
  */

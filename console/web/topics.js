@@ -3,6 +3,7 @@ import * as entries from './entries.js';
 import * as events from './events.js';
 import { writersOf } from './flow.js';
 import { list, loader } from './list.js';
+import { instantsOf } from './period.js';
 import * as series from './series.js';
 import { stateMark } from './sources.js';
 import { commands, count, duration, facts, h, heading, link, links, plural, rate, size, status, table, useZone } from './ui.js';
@@ -122,12 +123,13 @@ const isViewer = ({ role }) => ['viewer', 'caretaker'].includes(role);
 function details(t, context) {
   const selected = tabOf(context.route),
     path = `#/topics/${encodeURIComponent(t.name)}`;
-  const { key, text } = context.route.query;
+  const { key, text } = context.route.query,
+    instants = instantsOf(context.route.query);
   const tab = ([id, [name]]) =>
     h(
       'a',
       {
-        href: `${path}?${new URLSearchParams({ tab: id, ...(key && { key }), ...(text && { text }) })}`,
+        href: `${path}?${new URLSearchParams({ tab: id, ...(key && { key }), ...(text && { text }), ...instants })}`,
         'aria-current': id === selected && 'page',
       },
       name,

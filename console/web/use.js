@@ -4,7 +4,7 @@ import { amount, barChart, titleOf } from './bars.js';
 import { download } from './download.js';
 import { totalButtons } from './meter_forms.js';
 import { archivedMeters, idOf, knownMeters, liveMeters, nameOf, quantities, remarkOf, totalName } from './meters.js';
-import { picker } from './period.js';
+import { periodText, picker } from './period.js';
 import { loadSite, siteTitle } from './site.js';
 import { choices, h, link, menu, status, table, useZone } from './ui.js';
 import { notes } from './use_notes.js';
@@ -17,6 +17,10 @@ const daysOf = (label) =>
   label.length > 7
     ? { since: label.slice(0, 10), until: label.slice(0, 10) }
     : { since: `${label}-01`, until: isoDay(monthStart(label, 1) - dayMs) };
+
+const daysOfBars = ({ bars }) => ({ since: daysOf(bars[0].label).since, until: daysOf(bars.at(-1).label).until });
+const instantsText = (answer) =>
+  periodText({ from_ms: answer.bars[0].from_ms, to_ms: answer.bars.at(-1).to_ms }, answer.now_ms, daysOfBars(answer));
 
 // The period of the same length before or after. Whole months stay whole months.
 function shifted({ since, until }, sign) {
@@ -67,7 +71,7 @@ function figures({ bars, unit, now_ms }, by, set) {
 }
 
 function tools(asked, answer, { set }) {
-  const period = answer ? { since: daysOf(answer.bars[0].label).since, until: daysOf(answer.bars.at(-1).label).until } : asked;
+  const period = answer ? daysOfBars(answer) : asked;
   const newest = answer?.bars.findLast((bar) => bar.use.used !== null && bar.from_ms <= answer.now_ms);
   const until = newest && newest.to_ms < answer.now_ms ? daysOf(newest.label).until : '';
   const change = (id) => (day) => set({ since: period.since ?? '', until: period.until ?? '', [id]: day });
@@ -142,6 +146,7 @@ function chartOf(data, site, { key, topic, field, medium }, lastDay, context) {
       tools(asked, answer, context),
       download(`use-${key ?? site}`, async (api) => [(await api(`use-csv/${path}`, asked)).csv], redraw),
     ),
+    h('div', {}, answer && instantsText(answer)),
     h('p', { role: 'status' }, problem ? status('warning', problem) : !answer && 'Reading…'),
     h('div', {}, answer && result(answer, days, place, asked.by, context)),
   );
@@ -174,7 +179,7 @@ export function renderTab(data, context) {
 export async function load(route, api) {
   const site = await loadSite(route.name ?? '', api),
     { devices } = await api('devices', { site: site.name, limit: 500 });
-  return { ...site, live_keys: devices.map((d) => d.key) };
+  return { ...site, live_keys: devices.flatMap((d) => d.keys) };
 }
 
 export function render(data, context) {
@@ -194,7 +199,7 @@ export function render(data, context) {
   const parts = key ? [own || {}] : members.filter((m) => m.medium === meter.medium);
   // A history that has ended opens where it ends.
   const endOf = (m) => m.archived_until || m.imported_until,
-    hasEnded = (m) => endOf(m) && !data.live_keys.some((live) => `${m.key}/`.startsWith(`${live}/`));
+    hasEnded = (m) => endOf(m) && !data.live_keys.includes(m.key);
   const lastDay = parts.every(hasEnded) ? parts.map(endOf).sort().at(-1) : undefined;
   return h(
     'div',

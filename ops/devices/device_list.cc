@@ -417,6 +417,8 @@ void describe(Document& out, const DeviceRow& row) {
   out.put("battery_percent", device.battery_percent);
   out.put("battery_low", device.low_battery());
   out.put("topic", row.sources.empty() ? "" : row.sources.back().topic);
+  const std::set<std::string> keys(row.keys.begin(), row.keys.end());
+  out.put_texts("keys", {keys.begin(), keys.end()});
   out.put("last_key", row.keys.empty() ? row.key() : row.keys.back());
   out.put("row_ms", device.written_ms);
   out.put_rows("detectors", row.detectors);

@@ -162,6 +162,18 @@ void count_lag(Position& position, const Partition& partition) {
   position.lag = std::max<std::int64_t>(0, partition.end - position.committed - position.expired);
 }
 
+// The brokers tell nothing of a partition that has neither a member nor a commit, but the lag must admit to it.
+void add_consumer(Group& group, Topic& topic) {
+  topic.groups.push_back(group.name);
+  const auto place_of = [](const Position& one) { return std::tie(one.topic, one.partition); };
+  for (const Partition& partition : topic.partitions) {
+    const auto place = std::tie(topic.name, partition.index);
+    const auto at = std::ranges::lower_bound(group.positions, place, {}, place_of);
+    if (partition.events() > 0 && (at == group.positions.end() || place_of(*at) != place))
+      group.positions.insert(at, Position{topic.name, partition.index});
+  }
+}
+
 // A broker that has just taken groups over needs a moment to load them. An error code that remains is the caller's.
 Result<wire::ListGroupsResponse> list_groups_at(Cluster& cluster, NodeId node, Instant deadline) {
   while (true) {
@@ -307,7 +319,7 @@ Status LagMeter::measure(std::vector<Group>& groups, std::vector<Topic>& topics,
   for (Group& group : groups) {
     const bool is_consumer = !group.internal() && !is_source_group(group.name);
     for (const std::string& name : group.topics)
-      if (Topic* topic = find_named(topics, name); topic && is_consumer) topic->groups.push_back(group.name);
+      if (Topic* topic = find_named(topics, name); topic && is_consumer) add_consumer(group, *topic);
     for (Position& position : group.positions) {
       if (const auto* partition = find_partition(topics, position.topic, position.partition))
         count_lag(position, *partition);

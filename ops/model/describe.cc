@@ -6,6 +6,8 @@
 #include "common/text/utf8.h"
 #include "ops/model/alerts.h"
 #include "ops/model/format.h"
+#include "ops/model/group_lag.h"
+#include "ops/model/last_seen.h"
 #include "ops/model/upgrades.h"
 
 namespace edgelog::ops {
@@ -47,6 +49,7 @@ void put_totals(Document& out, const Snapshot& snapshot) {
   out.put_object("consumers", [&] {
     out.put("lag", sum.lag);
     out.put("lag_ms", sum.lag_ms);
+    out.put("uncommitted", uncommitted_partitions(snapshot.groups));
   });
   out.put_object("devices", [&] {
     const bool known = snapshot.watch.written_ms >= 0;
@@ -113,6 +116,7 @@ void describe(Document& out, const Agent& agent) {
   out.put("reason", agent.reason());
   out.put("since_ms", report.since_ms);
   out.put("seen_ms", report.seen_ms > 0 ? report.seen_ms : unknown);
+  out.put("last_seen_ms", last_seen_ms(agent));
   put_flow(out, agent.flow);
   out.put("eta_ms", agent.eta_ms());
   out.put("stalled", agent.stalled());
@@ -220,8 +224,7 @@ void describe(Document& out, const Group& group) {
   out.put("assignor", group.assignor);
   out.put("members", std::ssize(group.members));
   out.put("lag", group.lag);
-  out.put("uncommitted",
-          std::ranges::count_if(group.positions, [](const Position& one) { return one.committed < 0 && one.end > 0; }));
+  out.put("uncommitted", uncommitted_partitions(group));
   out.put("lag_ms", group.lag_ms);
   out.put("expired", group.expired);
   out.put("trend", group.trend);

@@ -6,6 +6,7 @@
 #include "ops/model/alerts.h"
 #include "ops/model/announcements.h"
 #include "ops/model/format.h"
+#include "ops/model/group_lag.h"
 #include "ops/model/loss_alerts.h"
 #include "ops/model/workers.h"
 
@@ -231,7 +232,7 @@ std::string fault_of_group(const Group& group) {
   if (is_own_group(group)) return "";
   const bool has_waited = group.lag_ms < 0 || group.lag_ms > unattended_after_ms;
   if (group.state == "empty" && group.lag > 0 && has_waited)
-    return fmt::format("no consumer is running; {} unread", plural(group.lag, "event"));
+    return fmt::format("no consumer is running; {}{} unread", lag_qualifier(group), plural(group.lag, "event"));
   if (group.expired > 0) return fmt::format("retention deleted {}", plural(group.expired, "unread event"));
   if (group.lag_ms > lagging_after_ms) return fmt::format("it is {} behind", duration_text(group.lag_ms));
   return "";

@@ -5,6 +5,7 @@
 #include <cctype>
 
 #include "ops/model/alerts.h"
+#include "ops/model/last_seen.h"
 #include "ops/model/search_text.h"
 #include "ops/model/upgrades.h"
 
@@ -120,7 +121,7 @@ Result<Listing> list(const std::vector<Agent>& rows, const ListQuery& query) {
   const Figures<Agent> figures{
       {"urgency", [](const Agent& a) { return urgency(a); }},
       {"devices", [](const Agent& a) { return a.devices_silent ? a.devices : a.silent_devices + a.low_batteries; }},
-      {"seen", [](const Agent& a) { return -a.report->seen_ms; }},
+      {"seen", [](const Agent& a) { return -last_seen_ms(a); }},
       {"backlog", [](const Agent& a) { return a.flow.backlog; }},
       {"bytes", [](const Agent& a) { return a.flow.bytes; }},
       {"oldest", [](const Agent& a) { return a.flow.oldest_ms < 0 ? INT64_MIN : -a.flow.oldest_ms; }},

@@ -54,6 +54,23 @@ class Lists(unittest.TestCase):
             r'kafka_consumergroup_lag{consumergroup="a/\"b\" c",partition="0",topic="climate"} 1', world.page('metrics')[1]
         )
 
+    def test_a_lag_admits_to_the_partitions_without_a_commit(self):
+        world.topic('halves', [{'value': 'x', 'partition': n % 2} for n in range(6)], 3)
+        world.commit('stopped', 'halves', [1])
+        group = world.fresh('groups/stopped')
+        self.assertEqual((group['lag'], group['uncommitted']), (2, 1))
+        self.assertEqual([(one['committed'], one['end']) for one in group['partition_list']], [(1, 3), (None, 3)])
+        self.assertEqual(world.api('overview')['consumers']['uncommitted'], 1)
+        self.assertIn('lag at least 2 events', world.run('group', 'describe', 'stopped').stdout)
+        self.assertIn('\tat least 2\t', world.run('group', 'list').stdout)
+
+    def test_a_quiet_agent_was_last_seen_when_it_went_offline(self):
+        now = now_ms()
+        world.topic('edgelog.fleet', [report('quiet', seen=now - 7_200_000, online=False, since_ms=now - 600_000)])
+        self.addCleanup(world.run, 'topic', 'delete', 'edgelog.fleet', '--yes')
+        self.assertEqual(world.fresh('agents/quiet')['last_seen_ms'], now - 600_000)
+        self.assertRegex(world.run('agent', 'list').stdout, r'quiet\tOffline\t\d+ min\t')
+
     def test_connectors_and_their_dead_letters(self):
         (loss,) = until(lambda: world.api('losses')['losses'], 'a dead letter')
         self.assertEqual((loss['name'], loss['subject'], loss['reporter']), ('archive', 'climate', 'connector'))
