@@ -154,6 +154,8 @@ class RecomputeCommand {
     TRY(call_.time("to", to_ms));
     if (from_ms == at_end || (to_ms != at_end && to_ms <= std::max<std::int64_t>(from_ms, 0)))
       return Error{Code::invalid, "expected --from to be earlier than --to"};
+    if (from_ms > io::wall_now().value())
+      return Error{Code::invalid, fmt::format("expected --from to be in the past, got {}", second_text(from_ms))};
     request_.from_ms = std::max<std::int64_t>(from_ms, 0);
     request_.to_ms = to_ms == at_end ? 0 : to_ms;
     return Ok{};

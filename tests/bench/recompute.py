@@ -13,6 +13,7 @@ from pathlib import Path
 from confluent_kafka import Consumer, TopicPartition
 from procs import say
 
+from tests.bench.clusters import cpu_seconds
 from tests.e2e import logs
 from tests.streams.stage import Stage, eventually, now
 from tests.support import harness
@@ -44,7 +45,7 @@ def time_recomputation(stage: Stage, bin_dir: Path, sites: int, days: int) -> bo
     declare(stage, 'bills', 1)
     began, instance = time.monotonic(), stage.start()
     harness.until(lambda: instance.json('/queries/bills').get('results') == sites * days, 'all days are billed', 3600, 0.05)
-    first = time.monotonic() - began
+    first, first_cpu = time.monotonic() - began, cpu_seconds(instance.child.pid)
 
     instance.stop()
     declare(stage, 'bills', 2)
@@ -53,11 +54,12 @@ def time_recomputation(stage: Stage, bin_dir: Path, sites: int, days: int) -> bo
     began = time.monotonic()
     command = bin_dir / 'edgelog', 'recompute', 'bills', '--from', 'start', '--yes', '--brokers', stage.brokers
     said = subprocess.run(command, stdout=subprocess.PIPE, text=True, check=True).stdout
-    again = time.monotonic() - began
+    again, again_cpu = time.monotonic() - began, cpu_seconds(instance.child.pid)
     assert f'changed {sites * days:,} results' in said, said
     instance.stop()
     (stage.dir / 'bills.toml').unlink()
     say(f'{sites} sites, {days} days: computed in {first:.1f} s, and again in {again:.1f} s, {again / first:.1f} times as long')
+    say(f'the service took {first_cpu:.1f} and {again_cpu:.1f} s of processor time, a ratio of {again_cpu / first_cpu:.1f}')
     return again <= 3 * first
 
 

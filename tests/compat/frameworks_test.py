@@ -1,5 +1,6 @@
 """The manual's loops for frameworks read a real agent's live events, with the manual's login."""
 
+import itertools
 import json
 import re
 import sys
@@ -74,7 +75,7 @@ class Frameworks(recipes.Recipe):
 
     def test_each_loop_gets_every_event(self):
         agent = self.start_site()
-        for number in range(10):  # Each is a batch of its own, and so has the binary header.
+        for number in range(10):  # Each is a batch of its own, and so has the header edgelog.origin.
             self.send(agent, [{'stream': 'doors', 'device': 'front', 'number': number}])
         self.produce_late('doors', {'number': 10})
         loops = self.start_loops()
@@ -83,6 +84,12 @@ class Frameworks(recipes.Recipe):
                 self.await_numbers(loop, last)
             self.produce_late('doors', {'number': last + 1})
         self.assertIn(f'10}} {HAPPENED_MS}', loops['ClickHouse'].log.read_text())
+
+    def test_kcat_prints_an_agents_events_as_json(self):
+        self.send(self.start_site(), [{'stream': 'doors', 'device': 'front', 'number': 0}])
+        (record,) = harness.until(lambda: recipes.Side(self.log.brokers, self.log.login('admin')).read('doors'), 'the event')
+        headers = dict(itertools.batched(record[-1], 2, strict=True))
+        self.assertRegex(headers['edgelog.origin'], r'\A\d+:\d+\Z')
 
     def test_the_query_for_telegraf_gives_the_time_of_the_reading(self):
         self.log.edgelog('topic', 'create', 'climate')

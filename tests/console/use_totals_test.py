@@ -223,9 +223,10 @@ def test_a_replacement_of_a_monthly_meter_is_flagged_until_both_readings_make_it
     assert {one['topic'] for one in listed if one and 'replaced' in one} == {'energy'}, 'continuous queries go by it'
     assert mark(site, replaced_ms=ms('2025-03-16'), set=False) == 200
     assert json.loads(estate.edgelog('query', sql, *flags)) != {'kwh': 1000}
+    # A query that is stopped needs the time of the removed replacement.
     *_, left, removed = map(json.loads, estate.edgelog('consume', 'edgelog.undone', '--json').splitlines())
     (replaced,) = left['value']['replaced']
-    assert (left['key'], list(replaced)) == (f'{removed["key"]}/{replaced["replaced_ms"]}', ['replaced_ms']), 'for a stopped query'
+    assert (left['key'], list(replaced)) == (f'{removed["key"]}/{replaced["replaced_ms"]}', ['replaced_ms'])
 
 
 @pytest.mark.full

@@ -134,6 +134,7 @@ class Versions(live.TestCase):
             self.assertEqual(totals.sums(), {('', DAYS[0]): 10, ('', DAYS[1]): 2})
         self.assertEqual({frozenset(marks) for marks in totals.marks[2:]}, {frozenset({'edgelog.again'})})
         eventually(lambda: copied(copy), sorted(self.found.sums().items()))
+        self.assertIn('in the past', self.recompute('--from', '2999-01-01', '--yes', code=2))
         self.assertIn('without windows', self.edgelog('recompute', 'copy', '--from', '1d', code=1))
         self.stage.delete_records('t', 1)
         self.assertIn('keep their results', self.recompute('--from', 'start', '--yes', code=1))
