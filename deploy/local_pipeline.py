@@ -194,7 +194,7 @@ class Pipeline:
     def write_sites(self) -> None:
         """Without bundles, because these sites read theirs from the folder."""
         columns = sorted({name for labels in self.labels.values() for name in labels})
-        with (self.directory / 'sites.csv').open('w', newline='') as file:
+        with (self.directory / 'sites.csv').open('w', encoding='utf-8', newline='') as file:
             table = csv.DictWriter(file, ['agent', 'bundle', *columns])
             table.writeheader()
             table.writerows({'agent': agent, **labels} for agent, labels in (self.labels or {'home': {}}).items())

@@ -148,10 +148,13 @@ Result<std::vector<Building>> plan_sites(const Planning& planning, const pipelin
   list_left_bundles(planning.folder, before, log, plan);
   TRY(plan_bundles(planning, log, plan));
   SiteRegister sites = log.snapshot().site_register ? *log.snapshot().site_register : SiteRegister{};
-  for (const cli::PlannedSite& site : rows) {
-    if (!sites.present(site.row.agent)) sites.assign(site.row.agent, site.row.agent, 0);
-    sites.set_labels(site.row.agent, std::make_shared<const fleet::Labels>(site.row.labels));
-  }
+  const auto label = [&sites](const std::string& agent, const fleet::Labels& labels) {
+    if (!sites.present(agent)) sites.assign(agent, agent, 0);
+    sites.set_labels(agent, std::make_shared<const fleet::Labels>(labels));
+  };
+  for (const auto& [agent, known] : log.sites())
+    if (!known.labels.empty()) label(agent, known.labels);  // Workers also count an agent that has never reported.
+  for (const cli::PlannedSite& site : rows) label(site.row.agent, site.row.labels);
   return sites.buildings();
 }
 

@@ -4,6 +4,7 @@ import contextlib
 import os
 import pty
 import select
+import shutil
 import sqlite3
 import subprocess
 
@@ -29,8 +30,7 @@ class Effects(PipelineServer):
     def check_out(self, files, name='folder'):
         """A file whose text is None is absent."""
         folder = self.folder / name
-        for path in folder.rglob('*.*'):
-            path.unlink()
+        shutil.rmtree(folder, ignore_errors=True)
         for path, text in files.items():
             if text is not None:
                 write_text(folder / path, text)
@@ -124,6 +124,11 @@ class Effects(PipelineServer):
         daily = {'topics.toml': TOPICS, 'queries/daily.toml': query}
         self.assertIn('have several (Asia/Tokyo, Europe/Amsterdam)', self.plan(daily | {'fleet/sites.csv': sites}, code=2))
         self.plan(daily | {'fleet/sites.csv': sites.replace('Asia/Tokyo', 'Europe/Amsterdam')})
+        self.edgelog('topic', 'create', 'edgelog.sites', '--compact', '--partitions', '1')
+        for site, zone, code in (('a', 'UTC', 3), ('b', 'Etc/UTC', 3), ('c', 'north', 3), ('d', 'Asia/Tokyo', 2)):
+            labels = f'{{"v":1,"labels":{{"zone":"{zone}"}}}}\n'
+            self.edgelog('produce', 'edgelog.sites', '--key', f'labels/{site}', stdin=labels)
+            self.assertEqual('have several (Asia/Tokyo, UTC)' in self.plan(daily, code=code), code == 2)
 
     def test_a_rollback_lists_what_stays_until_the_folder_states_it(self):
         self.workers.start()
@@ -238,9 +243,9 @@ class Effects(PipelineServer):
         self.workers = Pipeline(self.bin, self.pipeline, self.folder, base, self.brokers, security=self.security, lake=lake)
         self.workers.apply = lambda _: None
         self.addCleanup(self.workers.stop)
+        self.workers.start()
         self.edgelog('topic', 'create', 'doors')
         self.edgelog('produce', 'doors', '--key', 'home/front', stdin='{"n":1}\n')
-        self.workers.start()
         shorter = {'topics.toml': '[doors]\nlake = "1s"\n[lifts]\nlake = "1s"\n'}
         harness.until(lambda: 'about 1 row' in self.plan(shorter, '--timeout', '60s'), 'the lake has the row', 240, pause=2)
         self.workers.connect.process.stop()
