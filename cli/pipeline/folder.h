@@ -45,7 +45,8 @@ struct Jobs {
 // What `edgelog-streams` has found in a query's SELECT.
 struct SelectFacts {
   bool uses_previous = false;
-  std::string refusal_if_new;  // Empty: a worker would start it.
+  std::string refusal_if_new;          // Empty: a worker would start it.
+  std::set<std::string> columns = {};  // of its results
 };
 
 struct Folder {

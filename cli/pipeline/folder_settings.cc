@@ -8,6 +8,7 @@
 #include "common/config/quantity.h"
 #include "common/text/strings.h"
 #include "common/uplink/names.h"
+#include "ops/devices/rule_changes.h"
 
 namespace edgelog::ops::applying {
 namespace {
@@ -59,6 +60,16 @@ RuleRequest request_in(const config::Table& table) {
           .open_for = word_at(table, "open_for"),
           .entry_between = word_at(table, "entry_between"),
           .zone = word_at(table, "zone")};
+}
+
+// The store keeps only the later of two such rules, so each apply would swap them.
+Status check_agrees(const DeviceRule& rule, const std::vector<DeviceRule>& earlier, const std::string& place) {
+  if (std::ranges::none_of(earlier, [&](const DeviceRule& other) { return is_opposed(other, rule); })) return Ok{};
+  return Error{
+      Code::invalid,
+      fmt::format(
+          "{}: one rule makes the field {} of {} an alarm, and another has alarm = \"none\"; remove one of them", place,
+          rule.field, rule.devices)};
 }
 
 void note_stated(const std::string& name, const TopicEntry& topic, std::set<std::string>& stated) {
@@ -137,6 +148,8 @@ Status read_rules(const std::string& text, const std::string& path, Folder& fold
     const auto rules = rules_of(request);
     if (!rules)
       return Error{Code::invalid, fmt::format("{}:{}: {}", path, line, in_words_of_files(rules.error().what))};
+    for (const DeviceRule& rule : *rules)
+      if (!rule.alarm.empty()) TRY(check_agrees(rule, folder.rules, fmt::format("{}:{}", path, line)));
     folder.rules.insert(folder.rules.end(), rules->begin(), rules->end());
   }
   return Ok{};

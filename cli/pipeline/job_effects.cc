@@ -116,9 +116,19 @@ void warn_of_same_origin(const JobHistory& history, const Route& route, Change& 
             route.from, old.title, theirs.from));
 }
 
+void warn_of_circle(const JobHistory& history, const Route& route, Change& change) {
+  const std::set<std::string> origins = origins_of(route.from, history.after);
+  for (const JobFlow& source : history.after)
+    if (source.read_table == std::pair(route.connection, route.to) && origins.contains(source.copied_table))
+      change.add_loss(fmt::format(
+          "writes the rows of the table {} back into it, where the {} reads them again; choose a new `table`", route.to,
+          source.title));
+}
+
 void add_effects_of_sink_route(const JobHistory& history, const JobFlow& job, const Route& route, Change& change) {
   warn_of_other_connection(history, job, route, change);
   warn_of_same_origin(history, route, change);
+  warn_of_circle(history, route, change);
   const auto has_read_it = [&](const JobFlow& old) {
     return old.title == job.title && std::ranges::any_of(old.routes, [&](const Route& theirs) {
              return theirs.from == route.from && theirs.connection == route.connection && theirs.to != route.to;
@@ -265,6 +275,7 @@ Status add_job_effects(const Planning& planning, const JobHistory& history, Plan
     if (!job.copied_table.empty()) TRY(add_deletions_of_source(planning, history, job, plan));
   }
   for (const JobFlow& old : history.before) add_effects_of_ending(planning.folder, history, old, plan);
+  check_inputs_of_edits(planning, history, plan);
   remember_former_jobs(planning.installation.cluster, history, plan);
   return Ok{};
 }

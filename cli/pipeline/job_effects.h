@@ -20,6 +20,9 @@ Status check_queries(const Planning& planning, const JobHistory& history, const 
 // For all that the workers would do without complaint. It also notes the former jobs in the plan's definition.
 Status add_job_effects(const Planning& planning, const JobHistory& history, Plan& plan);
 
+// For edits that leave a running job without a topic or a field that it reads.
+void check_inputs_of_edits(const Planning& planning, const JobHistory& history, Plan& plan);
+
 // For topics on which a worker would not run a query, with the settings that they have after this plan.
 Status check_topics_of_queries(const Planning& planning, const pipeline::Definition& before, Plan& plan);
 

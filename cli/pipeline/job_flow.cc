@@ -36,6 +36,7 @@ JobFlow flow_of_connector(const pipeline::ConnectorText& connector) {
   if (connector.kind == "sink") return flow;
   flow.routes.push_back({"", table.text("topic", connector.name), ""});
   flow.copied_table = fmt::format("{} {} {}", connector.connection, table.text("table", ""), table.text("key", ""));
+  flow.read_table = {connector.connection, plain_table(table.text("table", ""))};
   if (table.text("mode", "") == "changes") flow.slot_connection = connector.connection;
   return flow;
 }

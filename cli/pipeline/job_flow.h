@@ -25,9 +25,10 @@ struct JobFlow {
   std::vector<std::string> reads;  // topics, also those of lookup tables
   std::vector<Route> routes;
   std::optional<streams::Query> query = {};
-  std::string copied_table = {};     // of a source: its connection, table and key
-  std::string slot_connection = {};  // of a source that has a replication slot there
-  bool is_stuck = false;             // A query that no worker can run. Its file may be one that has never written.
+  std::string copied_table = {};                        // of a source: its connection, table and key
+  std::pair<std::string, std::string> read_table = {};  // of a source: its connection and table, as a Route has them
+  std::string slot_connection = {};                     // of a source that has a replication slot there
+  bool is_stuck = false;  // A query that no worker can run. Its file may be one that has never written.
 };
 using JobFlows = std::vector<JobFlow>;
 

@@ -91,6 +91,8 @@ std::vector<std::string> changed_lines(const std::string& before, const std::str
     if (lines.size() < lines_max / 2 && std::ranges::count(now, line) == 0) lines.push_back("- " + line);
   for (const std::string& line : now)
     if (lines.size() < lines_max && std::ranges::count(old, line) == 0) lines.push_back("+ " + line);
+  if (lines.empty() && before != after)
+    lines.emplace_back("the order of its lines differs, or a line after the first 100 KB");
   return lines;
 }
 

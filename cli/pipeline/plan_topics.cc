@@ -1,6 +1,8 @@
 // Plans topics.toml: topics, their retention in the log, and their retention in the lake. Nothing deletes a topic.
 #include <fmt/format.h>
 
+#include <algorithm>
+
 #include "cli/pipeline/plan.h"
 #include "common/config/quantity.h"
 #include "common/io/loop.h"
@@ -86,6 +88,21 @@ void plan_partitions(const Hooks& hooks, const Topic& topic, std::int64_t wanted
       {.text = fmt::format("topic {}: {} partitions instead of {}", topic.name, wanted, present),
        .make = [&hooks, name = topic.name, flags] { return hooks.run({"topic", "set", name}, flags); },
        .loss = "moves keys to other partitions, and cannot be undone"});
+}
+
+// Kafka's metrics have _ for each dot of a topic's name, so its brokers refuse a topic that differs only in those.
+void check_names_differ(const Planning& planning, Plan& plan) {
+  const auto metric_name = [](std::string name) {
+    std::ranges::replace(name, '.', '_');
+    return name;
+  };
+  std::map<std::string, std::string> taken;
+  for (const Topic& topic : planning.installation.cluster.topics()) taken.emplace(metric_name(topic.name), topic.name);
+  for (const std::string& name : planning.folder.definition.topics)
+    if (const std::string& other = taken.emplace(metric_name(name), name).first->second;
+        other != name && !planning.installation.cluster.topic(name))
+      plan.obstacles.push_back(fmt::format(
+          "the topic {} cannot be created beside {}, since . and _ count as equal; rename it", name, other));
 }
 
 // A source gives this setting to a topic that it creates, but its login may change no existing one.
@@ -195,6 +212,7 @@ std::optional<std::int64_t> last_lake_retention(const pipeline::Definition& befo
 }  // namespace
 
 Status plan_topics(const Planning& planning, Plan& plan) {
+  check_names_differ(planning, plan);
   for (const auto& [name, entry] : planning.folder.topics) {
     const auto topic = planning.installation.cluster.topic(name);
     if (!topic && topic.error().code != Code::not_found) return topic.error();

@@ -50,9 +50,13 @@ Result<std::map<std::string, SelectFacts>> read_select_facts(const Folder& folde
   const auto printed =
       TAKE(ask_worker(folder.path, {"edgelog-streams", "chain", folder.path + "/queries"}, zone_lines(sites)));
   for (const auto& [name, query] : folder.jobs.queries) selects.try_emplace(name);
-  for (const std::string& line : text::split(printed, '\n'))
-    if (const auto facts = json::Object::parse(line))
-      selects[facts->text("query")] = {facts->is_true("uses_previous"), facts->text("refusal_if_new")};
+  for (const std::string& line : text::split(printed, '\n')) {
+    const auto facts = json::Object::parse(line);
+    if (!facts) continue;
+    SelectFacts& select =
+        selects[facts->text("query")] = {facts->is_true("uses_previous"), facts->text("refusal_if_new")};
+    for (const json::Value& column : facts->array("columns")) select.columns.emplace(column.text);
+  }
   return selects;
 }
 

@@ -18,12 +18,6 @@ bool has_same_figures(const DeviceRule& one, const DeviceRule& other) {
   return same_limit && one.for_ms == other.for_ms && one.words == other.words;
 }
 
-// A field is either an alarm or none, so each of the two replaces the other.
-bool is_opposed(const DeviceRule& old, const DeviceRule& rule) {
-  return old.site == rule.site && old.devices == rule.devices && old.field == rule.field && !old.alarm.empty() &&
-         !rule.alarm.empty() && (old.alarm == DeviceRule::no_alarm) != (rule.alarm == DeviceRule::no_alarm);
-}
-
 Error which_to_replace(const DeviceRule& rule, const std::vector<DeviceRule>& alike) {
   std::vector<std::string> conditions;
   conditions.reserve(alike.size());
@@ -109,6 +103,11 @@ std::vector<Mute> outdated_mutes(std::span<const Mute> mutes, const Registry& re
       outdated.push_back(mute);
   }
   return outdated;
+}
+
+bool is_opposed(const DeviceRule& old, const DeviceRule& rule) {
+  return old.site == rule.site && old.devices == rule.devices && old.field == rule.field && !old.alarm.empty() &&
+         !rule.alarm.empty() && (old.alarm == DeviceRule::no_alarm) != (rule.alarm == DeviceRule::no_alarm);
 }
 
 bool is_same_kind(const DeviceRule& one, const DeviceRule& other) {

@@ -32,6 +32,8 @@ Result<RuleChanges> plan_rules(const Rules& known, std::span<const DeviceRule> r
 
 // Whether both watch the same value of the same devices in the same way, whatever their figures.
 bool is_same_kind(const DeviceRule& one, const DeviceRule& other);
+// A field is either an alarm or none, so each of the two replaces the other.
+bool is_opposed(const DeviceRule& old, const DeviceRule& rule);
 
 // Of devices' mutes, those that have no rule left once `gone` make way for `added`. Such a mute would hide the next
 // limit with its title. `registry` still has the rules from before the change.

@@ -165,8 +165,11 @@ Result<bool> describe_queries(std::list<Query>& queries, const std::shared_ptr<c
     const Status zoned = give_zone(query, queries, labels);
     const auto select = TAKE(open_select(query, "", chain_stop));
     const Status as_new = zoned ? select->check_as_new() : zoned;
-    fmt::print("{{\"query\":{},\"uses_previous\":{},\"refusal_if_new\":{}}}\n", json::quoted(query.name),
-               select->uses_previous(), json::quoted(as_new ? "" : as_new.error().what));
+    std::vector<std::string> columns;
+    for (const ResultField& column : select->columns()) columns.push_back(json::quoted(column.name));
+    fmt::print("{{\"query\":{},\"uses_previous\":{},\"refusal_if_new\":{},\"columns\":[{}]}}\n",
+               json::quoted(query.name), select->uses_previous(), json::quoted(as_new ? "" : as_new.error().what),
+               fmt::join(columns, ","));
   }
   return true;
 }

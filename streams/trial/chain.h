@@ -4,7 +4,7 @@
 // {"topic":"edgelog.sites","key":SITE,"zone":...} gives a site its time zone.
 // It prints every record and result as {"topic":...,"query":...,"row":...}, and compares those of each TOPIC.jsonl in
 // the directory EXPECTED, unless that argument is empty.
-// Without it, it only prints {"query":...,"uses_previous":...,"refusal_if_new":...} for each query.
+// Without it, it only prints {"query":...,"uses_previous":...,"refusal_if_new":...,"columns":[...]} for each query.
 
 namespace edgelog::streams {
 

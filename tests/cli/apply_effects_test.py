@@ -68,6 +68,9 @@ class Effects(PipelineServer):
             ({'queries/total.toml': TOTAL}, 'previous() needs a topic of its own'),
             ({'topics.toml': TOPICS + '[weather]\n', 'queries/both.toml': SPLIT}, 'equal numbers of partitions'),
             ({'queries/a/copy.toml': QUERY.replace('plain', 'b'), 'queries/twin.toml': QUERY}, 'the query copy has written'),
+            ({'queries/hourly.toml': HOURLY.replace('climate', 'clmate')}, 'hourly would stop, and wait for the topic clmate'),
+            ({'connect/team/report.toml': SINK.replace('plain', 'plan')}, 'report would stop, and wait for the topic plan'),
+            ({'topics.toml': TOPICS + '["a.b"]\n[a_b]\n'}, 'a_b cannot be created beside a.b'),
             (renamed_sink, 'plain twice, since the sink report has written'),
             ({'connect/more.toml': SINK.replace('report', 'more')}, 'plain twice, since the sink report writes'),
             ({'connect.toml': SOURCE.replace('.rooms', '.flats') + 'topic = "rooms"\n'}, 'which the source rooms has written'),
@@ -81,6 +84,12 @@ class Effects(PipelineServer):
         self.assertRegex(halved, 'past results keep the earlier SELECT.*edgelog recompute hourly --from')
         self.assertIn('past results stay', self.plan(first | {'queries/a/copy.toml': QUERY.replace('key, n', 'key, -n AS n')}))
         self.assertNotIn('past', self.plan(first | {'queries/hourly.toml': HOURLY + 'early = "10s"\n'}))
+        reader = {'queries/next.toml': 'sql = "SELECT key, n FROM plain"\nfrom.plain = { n = "number" }\nto = "next"\n'}
+        for columns, is_lost in (('key, n AS m', True), ('key, n, 1 AS m', False)):
+            printed = self.plan(first | reader | {'queries/a/copy.toml': QUERY.replace('key, n', columns)})
+            self.assertEqual('~ query copy. This leaves the query next without the field n' in printed, is_lost, printed)
+        circle = {'connect/back.toml': SINK.replace('report', 'back').replace('plain', 'rooms')}
+        self.assertIn('+ sink back. This writes the rows of the table rooms back into it', self.plan(first | circle))
         moved = first | {'queries/a/copy.toml': QUERY.replace('"plain"', '"numbers"')}
         self.assertRegex(self.apply(moved, code=2), 'leaves the sink report without new records(?s:.*)--yes')
 

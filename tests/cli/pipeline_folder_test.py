@@ -1,14 +1,17 @@
 """`edgelog test`, and what it, `plan` and `apply` refuse in a folder. No server runs."""
 
 import json
+import re
 import shutil
 from datetime import datetime
 from zoneinfo import ZoneInfo
 
+import pipeline_folder
 from procs import write_text
 
 from tests.support import harness
 
+TEXT_SUFFIXES = '.toml', '.csv', '.txt', '.jsonl'
 DAMP = (
     'alarm = "Too damp"\nsql = "SELECT key, humidity_percent > 80 AS alarm FROM climate"\n'
     'from.climate = { humidity_percent = "reading?" }\nto = "damp"\n'
@@ -30,11 +33,33 @@ class Folder(harness.TestCase):
         self.assertEqual(done.returncode, code, done.stdout + done.stderr)
         return done.stdout + done.stderr
 
-    def test_the_example_passes_also_as_windows_saves_it(self):
-        for path in self.pipeline.rglob('*'):
-            if path.suffix in ('.toml', '.csv', '.txt', '.jsonl'):
-                path.write_bytes(b'\xef\xbb\xbf' + path.read_bytes().replace(b'\n', b'\r\n'))
-        self.assertIn('ok      bathroom', self.outcome(0))
+    def test_each_file_means_the_same_as_other_systems_save_it(self):
+        """`./run up` reads some of them itself, and must find the same sites and bundles."""
+
+        def as_run_up_reads_it():
+            return pipeline_folder.sites_of(self.pipeline), pipeline_folder.topics_of_agents(self.pipeline, ['home'])
+
+        query = 'sql = "SELECT key, tenant, price FROM climate JOIN tariffs USING (key)"\nfrom.climate = {}\nto = "cost"\n'
+        write_text(self.pipeline / 'queries/cost.toml', query + 'tables.tariffs = "tariffs.csv"\n')
+        write_text(self.pipeline / 'queries/tariffs.csv', 'key,tenant,price\nhome/TQ-1002,Café,0.25\n')
+        self.edit('topics.toml', '[climate]', '[other]')
+        self.outcome(0, '--update')
+        self.assertIn('"tenant":"Café","price":0.25', (self.pipeline / 'tests/bathroom/expected/cost.jsonl').read_text())
+        expected = {'home': {'bundle': 'homes', 'name': 'Home', 'zone': 'Europe/Amsterdam'}}, ['climate:3', '*']
+        texts = {path: path.read_text() for path in self.pipeline.rglob('*') if path.suffix in TEXT_SUFFIXES}
+        for encoding, line_end, as_sheet in (
+            ('utf-8-sig', '\r\n', lambda text: 'sep=;\n' + text.replace(',', ';').replace('0.25', '0,25')),
+            ('utf-16', '\r\n', lambda text: text.replace(',', '\t')),
+            ('utf-8', '\r', lambda text: 'Table 1\n\n' + re.sub(r'[^,\n]+', r'"\g<0>"', text) + ',,\n'),
+        ):
+            with self.subTest(encoding):
+                for path, text in texts.items():
+                    saved = as_sheet(text) if path.suffix == '.csv' else text
+                    path.write_bytes(saved.rstrip('\n').replace('\n', line_end).encode(encoding))
+                self.assertIn('ok      bathroom', self.outcome(0))
+                self.assertEqual(as_run_up_reads_it(), expected)
+        (self.pipeline / 'queries/tariffs.csv').write_text(texts[self.pipeline / 'queries/tariffs.csv'], 'cp1252')
+        self.assertRegex(self.outcome(2), 'tariffs.csv:2.*UTF-8')
 
     def test_a_changed_mapping_changes_the_rows_of_a_query_behind_another(self):
         (self.pipeline / 'queries/daily.toml').write_text(
@@ -149,6 +174,12 @@ class Folder(harness.TestCase):
         self.assertIn('unexpected alarm: home/TQ-1002: temperature_c below 22', self.outcome(1))
         (self.pipeline / 'rules/team/a.toml').unlink()
         self.assertIn('missing alarm: home/TQ-9999', self.outcome(1))
+
+    def test_rules_of_two_teams_that_undo_each_other_are_refused(self):
+        rule = '[[rule]]\ndevices = "home/vat"\nfield = "wet"\nalarm = "{}"\n'
+        write_text(self.pipeline / 'rules/a.toml', rule.format('water_leak'))
+        write_text(self.pipeline / 'rules/b.toml', rule.format('none'))
+        self.assertIn('rules/b.toml:2: one rule makes the field wet of home/vat an alarm', self.outcome(2))
 
     def test_a_rule_for_a_misspelt_site_fails(self):
         self.edit('rules.toml', '*/TQ-1004', 'hom/TQ-1004')
