@@ -142,6 +142,13 @@ Result<Topics> read_topics() {
 
 Output output_of(const LineRecord& record) { return {record.key, record.value.value_or("{}"), record.timestamp}; }
 
+// Expectation's message names a flag of `try`.
+Error naming_file(const std::string& path, Error error) {
+  constexpr std::string_view flag = "--expect";
+  if (error.what.starts_with(flag)) error.what.replace(0, flag.size(), path);
+  return error;
+}
+
 Result<bool> meets_expectations(const std::string& directory, Topics& topics) {
   bool meets = true;
   std::error_code error;
@@ -149,7 +156,7 @@ Result<bool> meets_expectations(const std::string& directory, Topics& topics) {
        entry.increment(error)) {
     if (entry->path().extension() != ".jsonl" || has_hidden_name(entry->path())) continue;
     Expectation expectation;
-    TRY(expectation.read(entry->path()));
+    if (const Status read = expectation.read(entry->path()); !read) return naming_file(entry->path(), read.error());
     for (const LineRecord& record : topics[entry->path().stem()]) TRY(expectation.check(output_of(record)));
     if (expectation.is_met()) continue;
     fmt::print(stderr, "{}:\n", entry->path().string());

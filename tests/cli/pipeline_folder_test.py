@@ -93,6 +93,7 @@ class Folder(harness.TestCase):
             ('queries/room-climate.toml', 'r.tenant', 'r.nonsense', 'nonsense'),
             ('queries/room-climate.toml', 'topic = "rooms"', 'file = "../building.sql"', 'a file beside the query'),
             ('queries/room-climate.toml', 'count(*)', 'count(*) / 2', 'divides whole numbers'),
+            ('tests/bathroom/expected/climate.jsonl', '21.5', '21,5', 'climate.jsonl: expected a line of JSON'),
             ('topics.toml', '"30d"', '"30"', 'topics.toml:2'),
             ('rules.toml', 'above = 30', 'above = "hot"', 'rules.toml:2: above'),
             ('logins.toml', '[ci]', '[gateway-1]', "setup's logins"),
