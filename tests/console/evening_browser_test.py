@@ -209,7 +209,7 @@ def test_a_new_limit_raises_its_alarm_from_the_latest_value(night):
 def test_an_open_tab_follows_last_night_past_ten_and_past_midnight(night):
     night.move_to(0, '22:30')
     night.go('logbook/north')
-    night.page.shows('Period')
+    night.page.shows('Person, card or door')
     night.choose('period', 'last_night')
     night.await_entries('Cleaner')
     night.look('2230-last-night', '22:00 to .*06:00')
