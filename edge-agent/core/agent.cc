@@ -246,12 +246,8 @@ std::optional<WallMillis> Agent::true_time(Moment moment) const {
 
 std::vector<Acknowledgement> Agent::acknowledgements() const {
   std::vector<Acknowledgement> all;
-  for (const auto& [id, stream] : parts_->state.streams) {
-    const Acknowledged& last = stream->row.acknowledged;
-    if (last.any() && last.producer_epoch == uplink::event_epoch)
-      all.push_back(
-          {id, stream->row.leader_epoch, last.producer, last.first_sequence, last.last_sequence, last.offset});
-  }
+  for (const auto& [id, stream] : parts_->state.streams)
+    for (const RecentAcknowledgement& each : stream->recent_acknowledgements) all.push_back(each.what);
   return all;
 }
 

@@ -60,6 +60,7 @@ void set_limit(const State& state, Instant now, Stream& stream) {
 void publish(State& state, Moment moment, Stream& stream, std::uint64_t number, Batch& batch, Effects& out) {
   ASSERT(batch.row.published && state.journal.is_durable(batch.marked_in));  // A4
   ++(stream.window.sendings(number) == 0 ? state.counts.batches_published : state.counts.batches_sent_again);
+  if (stream.window.sendings(number) > 0) note_repeat(stream);
   stream.window.sent(number, moment.now);
   batch.sent_at = moment.now;
   const PublishId id = begin_publish(state, stream);
@@ -130,8 +131,18 @@ bool mark_next(State& state, Moment moment, Stream& stream) {
   return true;
 }
 
+// Rule 1: the last answer may be from before the log went back, with a repeat of its batch still on the way. The log
+// keeps the order only within one id, so it would take that repeat after the next id's batches.
+bool may_overtake_repeat(const Stream& stream) {
+  if (!stream.row.repeat_unchecked || !stream.row.acknowledged.any()) return false;
+  if (stream.lanes.empty()) return true;
+  const OriginRow& next = stream.lanes.front().row;
+  return next.producer != stream.row.acknowledged.producer && !next.must_resolve;
+}
+
 void flow(State& state, Moment moment, Stream& stream, Effects& out) {
   retire_lanes(state, stream);
+  if (may_overtake_repeat(stream)) return begin_check_of_batch(state, stream);
   if (stream.lanes.empty()) return;
   if (stream.lanes.front().row.must_resolve)
     return begin_recovery(state, moment, stream, {stream.lanes.front().resolve_cause});
@@ -217,6 +228,16 @@ bool take_provisional_gaps(Stream& stream, const BatchRow& row) {
   return count == row.count();
 }
 
+// Each batch has an entry of its own, because only its own offset can tell whether retention has removed it.
+void keep_for_next_run(const State& state, Stream& stream, const LogPlace& place) {
+  auto& recent = stream.recent_acknowledgements;
+  std::erase_if(recent, [&](const RecentAcknowledgement& each) { return state.journal.is_durable(each.transaction); });
+  if (place.kind != LogPlace::Kind::begins_at) return;
+  const Acknowledged& last = stream.row.acknowledged;
+  recent.push_back({{stream.row.id, place.epoch, last.producer, last.first_sequence, last.last_sequence, last.offset},
+                    state.journal.open_id()});
+}
+
 // Answered batches at the front go; the last of them is what the log is asked for from now on (rules 5 and 9).
 void acknowledge_prefix(State& state, Instant now, Stream& stream, std::uint64_t before) {
   Lane& lane = stream.lanes.front();
@@ -233,6 +254,7 @@ void acknowledge_prefix(State& state, Instant now, Stream& stream, std::uint64_t
                                row.origin,
                                std::max(stream.row.acknowledged.last_index, row.last),
                                batch.offset};
+    stream.row.repeat_unchecked = batch.beside_repeat;
     if (!take_provisional_gaps(stream, row))
       note_delivered(stream.row.delivered, {row.origin, row.first, row.last, row.taken, row.newest, batch.offset});
     const bool other_epoch = stream.row.leader_epoch != batch.leader_epoch;
@@ -244,7 +266,9 @@ void acknowledge_prefix(State& state, Instant now, Stream& stream, std::uint64_t
     ++state.counts.batches_acknowledged;
     state.counts.events_acknowledged += static_cast<std::uint64_t>(row.count());
     account(stream, -row.bytes);
-    delete_acknowledged(state, now, row, place_of_front(lane, lowest));
+    const LogPlace place = place_of_front(lane, lowest);
+    delete_acknowledged(state, now, row, place);
+    keep_for_next_run(state, stream, place);
     lowest = lowest + row.count();
     lane.batches.pop_front();
   }
@@ -361,7 +385,7 @@ void take_acknowledgement(State& state, Instant now, Stream& stream, const Ackno
   });
   if (named == batches.end()) return;
   for (auto batch = batches.begin(); batch <= named; ++batch) {
-    batch->offset = last.offset;  // For the earlier ones, an upper bound is all that is needed.
+    batch->offset = last.offset;  // Earlier ones are left only by versions up to 0.10, and get this bound.
     batch->leader_epoch = last.leader_epoch;
   }
   const std::uint64_t before = stream.window.begin();

@@ -55,6 +55,7 @@ void open_queues(State& state, const Persisted& persisted) {
     ASSERT(lane == &stream.lanes.front() || lane->row.origin == row.origin);
     ASSERT(stream.window.end() - stream.window.begin() + 1 == lane->batches.size());  // A3: a prefix of the first lane
     stream.window.admit();
+    note_repeat(stream);
   }
   for (const EventRow& row : persisted.events) {
     Stream& stream = state.stream(row.stream);

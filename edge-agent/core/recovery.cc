@@ -147,13 +147,14 @@ void forget_answers(Stream& stream) {
   if (!any) return;
   stream.window.restart(begin);
   while (stream.window.end() != end) stream.window.admit();
+  note_repeat(stream);
 }
 
 // Rule 9: the acknowledged batch stands at its offset, but under a later epoch than its answer named. Either the
 // gateway had not heard of an election, or the log went back and a copy has landed there, behind a hole.
 bool may_be_late_copy(const Stream& stream, const uplink::LookAnswer& answer) {
   return answer.expectation == static_cast<std::int8_t>(uplink::Expectation::found) &&
-         answer.found_epoch > stream.row.leader_epoch;
+         answer.found_epoch > stream.row.leader_epoch && answer.found_epoch != stream.vouched_epoch;
 }
 
 // It reads from the last batch of a span. The span before that one is only probed, since it may be months older.
@@ -175,8 +176,8 @@ void stepped_back(State& state, Moment moment, Stream& stream, const uplink::Loo
   stream.stale_since = never;
   const bool is_unchanged = answer.found_epoch <= stream.row.leader_epoch;
   if (finds_all_above(stream.row, answer, is_unchanged ? checking.probe : Offset{-1})) {
+    stream.vouched_epoch = checking.written_under;
     begin_check(state, stream, checking.told);
-    std::get<Checking>(stream.state).written_under = checking.written_under;
   } else if (answer.from > answer.log_start && finds_all_above(stream.row, answer, answer.from)) {
     step_back(state, stream, checking.probe, is_unchanged);
   } else {
@@ -190,6 +191,12 @@ void doubt_batch(State& state, Stream& stream, const uplink::LookAnswer& answer)
   step_back(state, stream, look_back_from(stream.row, stream.row.acknowledged.offset), false);
 }
 
+// The check has found another epoch, so it must also read the partition for traces of another life.
+bool lacks_reading(const State& state, const Stream& stream, const uplink::LookAnswer& answer) {
+  return !std::get<Checking>(stream.state).reads_all && answer.leader_epoch != stream.row.leader_epoch &&
+         has_unchecked_backlog(state, stream);
+}
+
 void checked(State& state, Moment moment, Stream& stream, const uplink::LookAnswer& answer) {
   const Checking checking = std::get<Checking>(stream.state);
   const bool replaced = answer.expectation == static_cast<std::int8_t>(uplink::Expectation::replaced);
@@ -200,8 +207,8 @@ void checked(State& state, Moment moment, Stream& stream, const uplink::LookAnsw
   stream.verified_until = moment.now + verified_for;
   stream.stale_since = never;
   if (replaced) return went_back(state, stream, answer.leader_epoch);
-  if (may_be_late_copy(stream, answer) && answer.found_epoch != checking.written_under)
-    return doubt_batch(state, stream, answer);
+  if (may_be_late_copy(stream, answer)) return doubt_batch(state, stream, answer);
+  if (lacks_reading(state, stream, answer)) return begin_check(state, stream, answer.leader_epoch);
   if (look_from_less(state, stream, answer.leader_epoch) && checking.reads_all)
     return begin_check(state, stream, answer.leader_epoch);
   if (answer.leader_epoch != stream.row.leader_epoch) {
@@ -211,6 +218,7 @@ void checked(State& state, Moment moment, Stream& stream, const uplink::LookAnsw
   // The new leader's answers were ignored until now. Waiting for the timeout would add 5 s to every election.
   if (answer.leader_epoch > stream.row.leader_epoch) stream.window.resend_all();
   stream.row.leader_epoch = answer.leader_epoch;
+  stream.row.repeat_unchecked = false;
   put_stream(state, stream);
   stream.state = Flowing{};
   // A quiet site gets its next list only with its pulse. Until then its looks would begin below the list's end, which
@@ -312,6 +320,11 @@ void begin_check(State& state, Stream& stream, LeaderEpoch told) {
   const bool reads_all = has_unchecked_backlog(state, stream);
   ASSERT(stream.row.acknowledged.any() || reads_all);  // A6
   stream.state = Checking{++state.last_look_id, stream.row.look_from, reads_all, told};
+}
+
+void begin_check_of_batch(State& state, Stream& stream) {
+  begin_check(state, stream, stream.row.leader_epoch);
+  std::get<Checking>(stream.state).reads_all = false;
 }
 
 void pump_recovery(State& state, Moment moment, Stream& stream, Effects& out) {

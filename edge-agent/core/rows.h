@@ -35,7 +35,7 @@ struct Acknowledged {
   bool any() const { return offset.value() >= 0; }
 };
 
-// A stream's last acknowledgement, which may be newer than its stored row (rule 5).
+// The acknowledgement of a batch, which may be newer than its stream's stored row (rule 5).
 struct Acknowledgement {
   StreamId stream;
   LeaderEpoch leader_epoch;
@@ -72,6 +72,8 @@ struct StreamRow {
   EpochChange epoch_change = EpochChange::none;  // while `went_back`
   LeaderEpoch intact_epoch{-1};  // while `went_back`: the last one under which the log had all events; -1: not known
   bool log_replaced = false;     // by an empty one, not long ago; a restore may yet bring back the former
+  // A repeat left while `acknowledged` was in flight, and no look has shown since that the log has not gone back.
+  bool repeat_unchecked = false;
 };
 
 // What one opening of the log took for one stream, and the producer id under which it goes.

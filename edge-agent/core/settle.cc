@@ -114,6 +114,7 @@ struct Settlement {
     batch.row.anew = true;
     batch.offset = Offset{-1};
     batch.refusals = 0;
+    batch.beside_repeat = false;
     batch.refused_since = never;
     number(lane, batch.row);
     state.counts.events_renumbered += static_cast<std::uint64_t>(batch.row.count());
@@ -298,6 +299,7 @@ void settle(State& state, Moment moment, Stream& stream, const uplink::LookAnswe
   put_stream(state, stream);
   stream.window.restart(0);
   stream.known = false;
+  stream.row.repeat_unchecked = false;
   stream.fences.clear();
   // A lane that is empty now is done with: the next one owes nothing to it.
   if (!refused_for_itself(stream.cause.error) && !lane.empty()) ++stream.fruitless;

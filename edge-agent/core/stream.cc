@@ -18,6 +18,11 @@ void account(Stream& stream, std::int64_t bytes) {
   ASSERT(stream.bytes >= 0);  // A2
 }
 
+void note_repeat(Stream& stream) {
+  for (std::size_t i = 0; i < stream.window.end() - stream.window.begin(); ++i)
+    stream.lanes.front().batches[i].beside_repeat = true;
+}
+
 FrontRun front_run(const Lane& lane, std::int64_t bytes_max) {
   ASSERT(!lane.unsealed.empty());
   const Unsealed& front = lane.unsealed.front();

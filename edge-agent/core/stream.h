@@ -37,6 +37,7 @@ struct Batch {
   Instant sent_at{};
   Instant refused_since = never;  // answered with an error that may last
   std::uint32_t refusals = 0;     // since it is the oldest in flight
+  bool beside_repeat = false;     // It, or a batch in flight with it, may have been published twice.
 };
 
 struct Lane {
@@ -110,6 +111,11 @@ struct Settling {
   std::int64_t transaction = 0;
 };
 
+struct RecentAcknowledgement {
+  Acknowledgement what;
+  std::int64_t transaction = 0;  // that deletes its batch
+};
+
 // See copies.h.
 struct CopyState {
   bool may_exist = false, has_aged = false;
@@ -153,10 +159,12 @@ struct Stream {
   std::set<EventIndex> provisional_gaps;
 
   std::variant<Flowing, Checking, Fencing, Looking, Refilling, Settling> state;
+  std::vector<RecentAcknowledgement> recent_acknowledgements;  // oldest first; among them all that are not durable
   CopyState copies;
   RefillProgress refill;
-  std::vector<Fence> fences;    // of the recovery that goes on
-  LeaderEpoch fence_epoch{-1};  // under which the last of them was answered
+  std::vector<Fence> fences;      // of the recovery that goes on
+  LeaderEpoch fence_epoch{-1};    // under which the last of them was answered
+  LeaderEpoch vouched_epoch{-1};  // The acknowledged batch was written under it, and nothing before it is missing.
   Cause cause;
   std::uint32_t fruitless = 0;    // recoveries since a batch succeeded last that left something, not refused for itself
   std::int16_t refused_with = 0;  // the last refusal since
@@ -185,6 +193,8 @@ struct Stream {
 
 // Takes the bytes of a batch, or of one event, off or onto the stream's account.
 void account(Stream& stream, std::int64_t bytes);
+// Call it when a batch in flight is published again, or may have been published by an earlier run.
+void note_repeat(Stream& stream);
 // Contiguous indexes of unsealed events from the front of a lane, at most `bytes_max` bytes, at least one event.
 struct FrontRun {
   EventIndex first, last;

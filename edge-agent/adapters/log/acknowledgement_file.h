@@ -1,5 +1,5 @@
 #pragma once
-// Keeps each stream's last acknowledgement in shared memory, where it outlasts the process and costs the disk no write.
+// Keeps the latest acknowledgements in shared memory, where they outlast the process and cost the disk no write.
 // The database learns of an acknowledgement only with its next commit. Without this file, an agent that was killed
 // before would send the batch again, perhaps to a new topic after the old one was purged. One thread.
 #include <string>

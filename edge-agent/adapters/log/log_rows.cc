@@ -99,7 +99,8 @@ enum StreamFlag : std::uint8_t {
   flag_topic_deleted = 2,
   flag_epoch_rose = 4,
   flag_epoch_leapt = 8,
-  flag_log_replaced = 16
+  flag_log_replaced = 16,
+  flag_repeat_unchecked = 32
 };
 
 std::int64_t wrapped(std::uint64_t sum) { return static_cast<std::int64_t>(sum); }
@@ -136,7 +137,8 @@ void append_delivered(const StreamRow& row, Buffer& out) {
   out.push_back(static_cast<std::byte>(
       (row.went_back ? flag_went_back : 0) | (row.topic_deleted ? flag_topic_deleted : 0) |
       (row.epoch_change == EpochChange::rise ? flag_epoch_rose : 0) |
-      (row.epoch_change == EpochChange::leap ? flag_epoch_leapt : 0) | (row.log_replaced ? flag_log_replaced : 0)));
+      (row.epoch_change == EpochChange::leap ? flag_epoch_leapt : 0) | (row.log_replaced ? flag_log_replaced : 0) |
+      (row.repeat_unchecked ? flag_repeat_unchecked : 0)));
   append_spans(row.delivered, out);
 }
 
@@ -156,6 +158,7 @@ bool take_delivered(Bytes rest, StreamRow& row) {
   if ((flags & flag_epoch_rose) != 0) row.epoch_change = EpochChange::rise;
   if ((flags & flag_epoch_leapt) != 0) row.epoch_change = EpochChange::leap;
   row.log_replaced = (flags & flag_log_replaced) != 0;
+  row.repeat_unchecked = (flags & flag_repeat_unchecked) != 0;
   return take_spans(rest.subspan(1), row.delivered);
 }
 

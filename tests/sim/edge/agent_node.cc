@@ -70,13 +70,15 @@ void AgentNode::start() {
   checker_.started(index_);
   Persisted rows = store_.read();
   rows.lost = lost_;
+  rows.acknowledgements = shared_memory_;
   checked_topics_.clear();
   recovered_topics_.clear();
   inherited_ids_.clear();
   for (const OriginRow& origin : rows.origins) inherited_ids_[origin.producer] = false;
   driver_ = std::make_unique<Driver>(
       config_, std::move(rows), base_.random.next(), !lost_.empty(), "sim",
-      DriverPorts{*this, *this, [this] { return moment(); }, [this](Instant deadline) { wake_at(deadline); }});
+      DriverPorts{*this, *this, [this] { return moment(); }, [this](Instant deadline) { wake_at(deadline); },
+                  [this](const std::vector<Acknowledgement>& all) { keep_in_memory(all); }});
   driver_->add_input("mqtt", *this);
   drive([](Driver& driver) { driver.settle(); });
   const Instant first_dial = plan_.link.is_thin() ? Instant{} + LinkPlan::first_dial : Instant{};
@@ -85,6 +87,13 @@ void AgentNode::start() {
   });
   tick();
   if (driver_ && site.subscribed) site.subscribed();
+}
+
+// As in the real file, older entries remain behind the new ones.
+void AgentNode::keep_in_memory(const std::vector<Acknowledgement>& all) {
+  if (dying_) return;
+  shared_memory_.resize(std::max(shared_memory_.size(), all.size()));
+  std::ranges::copy(all, shared_memory_.begin());
 }
 
 void AgentNode::drive(const std::function<void(Driver&)>& call) {
@@ -157,6 +166,8 @@ void AgentNode::crash() {
     base_.injected(Fault::copies_lost);
     store_.copies.lose_newest(base_.random.below(5));
   }
+  if (base_.forger.chance(1, 2)) shared_memory_.clear();  // a power cut
+  if (!shared_memory_.empty()) base_.injected(Fault::acknowledgements_kept);
   contents_.clear();
   pending_.clear();
   awaited_.clear();
@@ -182,6 +193,7 @@ void AgentNode::restore_image() {
   // Another life may go on from the same image later: it stays. The present one may come back too.
   const Store before = store_;
   store_ = images_[base_.random.below(images_.size())];
+  shared_memory_.clear();
   checker_.restored(branch_, store_);
   const bool kept = lost_.empty() && (plan_.partitions_added.value() == 0 || before.all_placed(streams));
   if (kept && base_.random.chance(1, 3)) images_.push_back(before);

@@ -92,6 +92,7 @@ class AgentNode final : private agent::EventLog, private agent::Uplink, private 
   void hear_own(const Buffer& payload);
   void tend_driver();
   void tick();  // once a second
+  void keep_in_memory(const std::vector<agent::Acknowledgement>& all);
   void ask_durable();
   void hear_answers(const uplink::Answers& answers);
   void note_look(const uplink::LookAnswer& look);
@@ -126,6 +127,7 @@ class AgentNode final : private agent::EventLog, private agent::Uplink, private 
   int calls_ = 0;  // of the driver, one in another
   bool dying_ = false, low_published_ = false;
   Store store_;
+  std::vector<agent::Acknowledgement> shared_memory_;
   std::optional<UnderWay> under_way_;
   std::map<uplink::AssemblyId, ContentPtr> contents_;  // of batches whose bytes the driver got
   std::map<std::uint64_t, FactPtr> facts_;             // by id: an event's payload names it

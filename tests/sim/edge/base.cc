@@ -61,7 +61,10 @@ const std::vector<std::string>& fault_names() {
                                               "piece damaged",
                                               "piece did not fit",
                                               "seed on flash",
-                                              "copies lost in a power cut"};
+                                              "copies lost in a power cut",
+                                              "shared memory outlasted a crash",
+                                              "origin read in binary",
+                                              "origin read as text"};
   return names;
 }
 

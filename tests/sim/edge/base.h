@@ -75,6 +75,9 @@ enum class Fault : std::uint8_t {
   piece_refused,
   on_flash,
   copies_lost,
+  acknowledgements_kept,
+  binary_origin_read,
+  text_origin_read,
   count
 };
 enum class Check : std::uint8_t {

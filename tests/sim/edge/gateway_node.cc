@@ -327,6 +327,8 @@ void GatewayNode::read(const gateway::Read& effect) {
       if (!content.fence && (content.origin_form == uplink::OriginForm::binary || base_.now >= plan_.gateways_upgraded))
         batch.origin = uplink::decode_origin(encode(
             uplink::OriginMark{content.records.front().origin, content.records.front().index}, content.origin_form));
+      const bool is_text = content.origin_form == uplink::OriginForm::text;
+      if (batch.origin) base_.injected(is_text ? Fault::text_origin_read : Fault::binary_origin_read);
       result.batches.push_back(batch);
     }
     feed(std::move(result));

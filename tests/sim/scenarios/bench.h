@@ -28,11 +28,14 @@ class Bench {
   std::vector<agent::ConfirmDevice> confirmed;
   std::vector<agent::Gap> gaps;
   std::vector<Store::Applied::Gone> gone;
-  agent::Dating last_dating;  // of the batch that was sealed again last
+  agent::Dating last_dating;                          // of the batch that was sealed again last
+  std::vector<agent::Acknowledgement> shared_memory;  // what the next open() finds there
 
   void open(std::uint64_t seed = 7) {
     batches.clear(), fences.clear(), looks.clear(), under_way_.reset();
-    core = std::make_unique<agent::Agent>(config, store.read(), seed, moment());
+    agent::Persisted rows = store.read();
+    rows.acknowledgements = shared_memory;
+    core = std::make_unique<agent::Agent>(config, std::move(rows), seed, moment());
     tick();
   }
   void crash() { core.reset(), taken_.clear(), under_way_.reset(); }

@@ -54,6 +54,26 @@ struct LateCopy : testing::Test {
     b.list(end(), LeaderEpoch{2});
     serve();
   }
+  // Events 4 to 6 land at offsets 4, 6 and 8, after an election that the gateway has missed. The agent dies before it
+  // has committed their acknowledgements.
+  void restart_with_three_acknowledgements() {
+    for (std::int64_t index = 4; index <= 6; ++index) {
+      b.take("climate");
+      b.pass(milliseconds(20));
+    }
+    b.hold = true;
+    for (std::int64_t index = 4; index <= 6; ++index) {
+      acknowledged = end().value();
+      b.answer(b.batches.at(static_cast<std::size_t>(index)), 0, end());
+      log.push_back({2, seen(id, id, index, index, acknowledged)});
+      log.push_back({2, std::nullopt});
+    }
+    b.shared_memory = b.core->acknowledgements();
+    b.crash();
+    b.hold = false;
+    b.open(8);
+    b.step(agent::Connected{});
+  }
   void expect_lost(std::int64_t index) const {
     ASSERT_EQ(b.gaps.size(), 1U);
     EXPECT_EQ(b.gaps[0].reason, agent::gap_reason::log_went_back);
@@ -138,6 +158,37 @@ TEST_F(LateCopy, WhatARecoveryFoundAndRetentionTookIsNoLoss) {  // seed 70000000
   b.looks.clear();
   hear_of_epoch();
   EXPECT_TRUE(b.fences.empty() && b.gaps.empty());
+}
+
+TEST_F(LateCopy, RetentionThatEndsBetweenBatchesInSharedMemoryIsNoLoss) {
+  restart_with_three_acknowledgements();
+  start = Offset{5};
+  hear_of_epoch();
+  EXPECT_TRUE(b.batches.empty());
+  EXPECT_TRUE(b.fences.empty());
+  EXPECT_TRUE(b.gaps.empty());
+}
+
+TEST_F(LateCopy, HidesNoLossOfTheOldestBatchInSharedMemory) {
+  restart_with_three_acknowledgements();
+  log[4].ours.reset();
+  start = Offset{4};
+  hear_of_epoch();
+  expect_lost(4);
+}
+
+// A batch's CRC does not cover its leader epoch, and a log's files may outlive its count of epochs.
+TEST_F(LateCopy, AnEpochAboveTheLeadersDoesNotHoldUpARecoveryForEver) {
+  log[3].epoch = 7;
+  b.take("climate");
+  b.pass(milliseconds(20));
+  b.answer(b.last_batch(), static_cast<std::int16_t>(wire::ErrorCode::invalid_producer_epoch));
+  for (int minute = 0; minute < 3; ++minute) {
+    serve();
+    b.pass(seconds(61));
+  }
+  EXPECT_NE(b.last_batch().batch.producer, id);
+  EXPECT_TRUE(b.gaps.empty());
 }
 
 TEST_F(LateCopy, ADeposedLeaderThatLacksTheBatchCausesNoFence) {

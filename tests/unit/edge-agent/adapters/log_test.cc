@@ -102,6 +102,15 @@ TEST(AgentLog, AStreamWhoseLogWentBackRemembersTheEpochBeforeThat) {
   }
 }
 
+TEST(AgentLog, AStreamRemembersARepeatThatNoCheckHasFollowed) {
+  StreamRow row, read;
+  for (const bool unchecked : {true, false}) {
+    row.repeat_unchecked = unchecked;
+    ASSERT_TRUE(decode_row(encode_row(row), read));
+    EXPECT_EQ(read.repeat_unchecked, unchecked);
+  }
+}
+
 TEST(AgentLog, SealsAcrossRunsAndLeavesTheRest) {
   const Folder folder;
   Log log(options_in(folder));
