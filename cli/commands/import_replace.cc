@@ -39,6 +39,7 @@ Status preview_replacement(Call& call, std::deque<importing::Import>& files, con
                            const importing::ReplacementPlan& plan) {
   TRY(check_keeps_fields(plan, events.file.options()));
   TRY(check_delivered(call, events.file.findings().period, plan.stored));
+  TRY(check_replaces_events(plan, events));
   files[0].replace_as(plan.id);
   TRY(files[0].look_at_log(call.cluster(), files));
   for (const auto& lines :
@@ -94,14 +95,15 @@ Status carry_out_replacement(Call& call, importing::Import& import, const import
                            plural(past.others.events, "other event"))};
 }
 
-}  // namespace
-
-Status import_replace(Call& call) {
-  TRY(check_replace_flags(call));
-  std::deque<importing::Import> files;
-  importing::Import& import = files.emplace_back(import_options(call, call.words[0]),
-                                                 [&call](const std::string& line) { show_import_preview(call, line); });
-  TRY(import.look_at_file());
+// A first look at the file says which events it replaces, and those say what its columns are.
+Result<importing::ImportOptions> options_for_stored_fields(Call& call) {
+  importing::ImportOptions options = import_options(call, call.words[0]);
+  std::vector<std::string> lines;
+  importing::Import import(options, [&lines](const std::string& line) { lines.push_back(line); });
+  if (const Status looked = import.look_at_file(); !looked) {
+    for (const std::string& line : lines) show_import_preview(call, line);
+    return looked.error();
+  }
   const importing::ReplacedEvents events{call.text("site"), call.text("topic"), import.file()};
   if (const std::size_t devices = events.file.findings().devices.size(); devices > importing::ImportRecord::devices_max)
     return Error{
@@ -110,6 +112,20 @@ Status import_replace(Call& call) {
   call.bulk = true;
   TRY(call.connect());
   TRY(call.cluster().topic(events.topic));
+  options.file.stored = TAKE(read_stored_kinds(call.cluster(), events));
+  return options;
+}
+
+}  // namespace
+
+Status import_replace(Call& call) {
+  TRY(check_replace_flags(call));
+  auto options = TAKE(options_for_stored_fields(call));
+  std::deque<importing::Import> files;
+  importing::Import& import =
+      files.emplace_back(std::move(options), [&call](const std::string& line) { show_import_preview(call, line); });
+  TRY(import.look_at_file());
+  const importing::ReplacedEvents events{call.text("site"), call.text("topic"), import.file()};
   const auto plan = TAKE(plan_replacement(call.cluster(), events));
   if (!plan.made) TRY(preview_replacement(call, files, events, plan));
   if (!call.has("dry-run")) return carry_out_replacement(call, import, events, plan);

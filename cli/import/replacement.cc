@@ -1,6 +1,7 @@
 #include "cli/import/replacement.h"
 
-#include <fmt/core.h>
+#include <fmt/format.h>
+#include <fmt/ranges.h>
 
 #include <charconv>
 #include <ranges>
@@ -10,10 +11,12 @@
 #include "common/text/iso8601.h"
 #include "common/uplink/names.h"
 #include "lake/reader/history.h"
+#include "lake/reader/rereading.h"
 #include "lake/rows/fixed_columns.h"
 #include "lake/scan/record_maker.h"
 #include "ops/adapters/terminal.h"
 #include "ops/kafka/scan.h"
+#include "ops/model/alerts.h"
 #include "ops/model/building.h"
 #include "ops/model/format.h"
 #include "ops/model/happened.h"
@@ -42,17 +45,20 @@ void add_to_figures(PastFigures& figures, const FileEvent& event, json::Reader& 
   for (const auto& [name, value] : object) {
     if (value.kind == json::Kind::null || fields.size() >= compared_fields_max) continue;
     fields.emplace(name);
+    figures.kinds[std::string(name)].insert(value.kind);
     if (value.kind == json::Kind::number) add_number(figures.numbers[std::string(name)], value.text);
   }
 }
 
 class PastSurvey {
  public:
-  PastSurvey(const ReplacedEvents& events, const std::string& import) : events_(events), import_(import) {}
+  PastSurvey(const ReplacedEvents& events, std::string import, bool takes_any_time = false)
+      : events_(events), import_(std::move(import)), takes_any_time_(takes_any_time) {}
 
   Result<StoredPast> run(Cluster& cluster) {
     const Period period = events_.file.findings().period;
-    const lake::Selection selection{.within = {events_.site}, .from_ms = period.first_ms, .to_ms = period.last_ms + 1};
+    lake::Selection selection{.within = {events_.site}, .from_ms = period.first_ms, .to_ms = period.last_ms + 1};
+    if (takes_any_time_) selection = {.within = {events_.site}};
     const auto history = TAKE(History::open(cluster, events_.topic, selection, Prefer::log));
     for (const MissingPeriod& missing : history.missing())
       if (missing.is_temporary()) return missing.error();
@@ -71,7 +77,7 @@ class PastSurvey {
     if (key.size() <= events_.site.size() || !is_key_of(events_.site, key)) return;
     const auto& devices = events_.file.findings().devices;
     const auto device = devices.find(key.substr(events_.site.size() + 1));
-    if (device == devices.end() || !device->second.period.has(time.at_ms)) return;
+    if (device == devices.end() || (!takes_any_time_ && !device->second.period.has(time.at_ms))) return;
     PastFigures& figures = import == import_ ? past_.own : past_.others;
     figures.arrivals.add(time.arrival_ms);
     add_to_figures(figures, {device->first, time.at_ms, value}, json_);
@@ -98,7 +104,8 @@ class PastSurvey {
   }
 
   const ReplacedEvents& events_;
-  const std::string& import_;
+  const std::string import_;
+  const bool takes_any_time_;
   StoredPast past_;
   std::int64_t searched_ = 0;
   json::Reader json_;
@@ -128,6 +135,22 @@ std::string numbers_text(const PastFigures& figures, const std::string& field) {
                      sum);
 }
 
+// As SQL has a name or a text.
+std::string between(char quote, std::string_view word) {
+  std::string quoted(1, quote);
+  for (const char c : word) quoted.append(c == quote ? 2 : 1, c);
+  return quoted + quote;
+}
+
+// Its result is a file with which a second replacement takes this one back.
+std::string export_sql(const ReplacementPlan& plan, const ReplacedEvents& events) {
+  std::vector<std::string> columns{"device", "event_time"}, devices;
+  for (const std::string& field : std::views::keys(plan.stored.kinds)) columns.push_back(between('"', field));
+  for (const std::string& device : std::views::keys(plan.stored.fields)) devices.push_back(between('\'', device));
+  return fmt::format("SELECT {} FROM {} WHERE site = {} AND device IN ({})", fmt::join(columns, ", "),
+                     between('"', events.topic), between('\'', events.site), fmt::join(devices, ", "));
+}
+
 }  // namespace
 
 std::string replacement_request_id(const std::string& import, const std::string& topic) {
@@ -140,7 +163,15 @@ Result<bool> has_replaced(Cluster& cluster, const ImportRecord& record) {
 }
 
 Result<StoredPast> read_stored_past(Cluster& cluster, const ReplacedEvents& events, const std::string& import) {
-  return PastSurvey(events, import).run(cluster);
+  return reading_again_if_replaced([&] { return PastSurvey(events, import).run(cluster); });
+}
+
+Result<FieldKinds> read_stored_kinds(Cluster& cluster, const ReplacedEvents& events) {
+  constexpr const char* no_import = "-";
+  auto past = TAKE(read_stored_past(cluster, events, no_import));
+  if (past.others.events == 0)
+    past = TAKE(reading_again_if_replaced([&] { return PastSurvey(events, no_import, true).run(cluster); }));
+  return std::move(past.others.kinds);
 }
 
 // I6. The same file is imported again if other events have come since, or if a restore has taken its own.
@@ -157,6 +188,11 @@ Result<ReplacementPlan> plan_replacement(Cluster& cluster, const ReplacedEvents&
       break;
   }
   ReplacementPlan plan{record.id};
+  const Period period = events.file.findings().period;
+  plan.follows_another = std::ranges::any_of(std::views::values(requests), [&](const lake::Request& one) {
+    return one.replaced && one.topic == events.topic && one.from <= WallMillis{period.last_ms} &&
+           one.to > WallMillis{period.first_ms};
+  });
   json::Reader reader;
   TRY(events.file.read([&](const FileEvent& event) -> Status {
     add_to_figures(plan.in_file, event, reader);
@@ -189,6 +225,19 @@ Status check_keeps_fields(const ReplacementPlan& plan, const FileOptions& option
   return Ok{};
 }
 
+Status check_replaces_events(const ReplacementPlan& plan, const ReplacedEvents& events) {
+  for (const std::string& device : std::views::keys(plan.in_file.fields))
+    if (device.starts_with(events.site + '/') && !plan.stored.fields.contains(device))
+      return Error{Code::invalid, fmt::format(R"(expected a device's name, but "{}" is a whole key, with its site. )"
+                                              "Export the columns device and event_time instead of key and time_ms",
+                                              device)};
+  if (plan.stored.events > 0 || plan.follows_another) return Ok{};
+  return Error{Code::invalid,
+               fmt::format("{} has no event of the file's devices at {} in their periods, so nothing would be "
+                           "replaced. Check the site, the devices and the times; to add the rows, leave out --replace",
+                           events.topic, events.site)};
+}
+
 std::vector<std::string> describe_replacement(const ReplacementPlan& plan, const ReplacedEvents& events) {
   const Period period = events.file.findings().period;
   std::vector<std::string> lines{fmt::format(
@@ -207,10 +256,11 @@ std::vector<std::string> describe_replacement(const ReplacementPlan& plan, const
   lines.emplace_back(
       "Alarms, queries with previous(), webhooks, tables of latest rows and viewers who are limited to agents skip "
       "imports. They would lose the stored events, and not get the new ones.");
-  lines.push_back(fmt::format(
-      "To keep the stored events, first run: edgelog query 'SELECT * FROM \"{}\"' --from {} --to {} --csv > old.csv",
-      events.topic, text::format_iso8601(WallMillis{period.first_ms}),
-      text::format_iso8601(WallMillis{period.last_ms + 1})));
+  if (plan.stored.events == 0) return lines;
+  lines.push_back(
+      fmt::format("To keep the stored events, first run: edgelog query {} --from {} --to {} --csv > old.csv",
+                  shell_word(export_sql(plan, events)), text::format_iso8601(WallMillis{period.first_ms}),
+                  text::format_iso8601(WallMillis{period.last_ms + 1})));
   return lines;
 }
 

@@ -102,7 +102,7 @@ class LogStore final : public Store {
   Status preview(Preview& preview) override {
     const auto by_topic = TAKE(preview_logs(act_.cluster, {act_.requests}));
     for (const auto& [topic, found] : by_topic) {
-      preview.events += std::ssize(found.shown);
+      preview.events += previewed_[topic] = std::ssize(found.shown);
       preview.hashes.insert_range(found.hashes);
       preview.fields[topic].insert_range(found.fields);
       if (found.named > 0) preview.may_match.insert(topic);
@@ -120,6 +120,9 @@ class LogStore final : public Store {
   }
 
   void add_remains(Outcome& outcome) override {
+    for (const auto& [topic, found] : hidden_.last)  // `edgelog watch` may have hidden them first.
+      if (const std::int64_t gone = previewed_[topic] - std::ssize(found.shown); gone > 0)
+        hidden_.listed[topic] = std::max(hidden_.listed[topic], gone);
     outcome.events = hidden_.events();
     outcome.in_log_until_ms = io::wall_now().value();
     for (const auto& [topic, events] : hidden_.listed)
@@ -151,6 +154,7 @@ class LogStore final : public Store {
   }
 
   Act& act_;
+  std::map<std::string, std::int64_t> previewed_;  // by topic, the events that readers showed
   Hidden hidden_;
 };
 

@@ -7,6 +7,7 @@
 #include "erase/match/eraser.h"
 #include "erase/run/queries.h"
 #include "lake/reader/archive.h"
+#include "lake/reader/rereading.h"
 #include "lake/rows/fixed_columns.h"
 #include "ops/adapters/terminal.h"
 #include "ops/kafka/follower.h"
@@ -74,7 +75,7 @@ Result<std::vector<ListedEntry>> read_undone_entries(Cluster& cluster) {
 
 Result<bool> lake_has_rows(Cluster& cluster, const lake::Request& request) {
   UndoneEntry period{.from_ms = INT64_MAX};
-  TRY(add_times_in_lake(cluster, request, period));
+  TRY(reading_again_if_replaced([&] { return add_times_in_lake(cluster, request, period); }));
   return period.from_ms < period.to_ms;
 }
 
@@ -87,7 +88,7 @@ Status list_lake_periods(Cluster& cluster, const cli::Lakes& lakes, const std::v
         std::ranges::none_of(lakes.queries(), reads_topic))
       continue;
     UndoneEntry period{UndoneEntry::Kind::awaited_period, request.topic, INT64_MAX, 0, {}, 0, request.id};
-    if (!add_times_in_lake(cluster, request, period)) {
+    if (!reading_again_if_replaced([&] { return add_times_in_lake(cluster, request, period); })) {
       period.from_ms = request.from.value_or(WallMillis{0}).value();
       period.to_ms = io::wall_now().value();
     }

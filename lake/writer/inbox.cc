@@ -58,7 +58,7 @@ Result<bool> Inbox::catch_up() {
   });
   if (!read && read.error().code == Code::denied) return Error{Code::io, lacking_right()};
   TRY(read);
-  TRY(update_store());
+  if (has_news_) TRY(update_store());
   return std::exchange(has_news_, false);
 }
 
@@ -127,6 +127,7 @@ Status Inbox::reply(const std::string& id, Reply reply) {
 Status Inbox::fill_log(const Description& description) {
   if (!topic_.has_topic()) return Ok{};
   for (const auto& [id, request] : requests_) {
+    if (in_log_.size() == requests_.size()) break;
     if (in_log_.contains(id)) continue;
     Request again = request;
     again.repeated = true;

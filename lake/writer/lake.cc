@@ -220,11 +220,12 @@ void Lake::describe() {
   Description description{around_.bucket.url(), {}};
   for (const auto& [name, copy] : copies_)
     if (copy.has_table()) description.tables.push_back(name);
-  for (const auto& [id, request] : inbox_.requests()) {
-    const auto copy = copies_.find(request.topic);
-    if (copy == copies_.end() || !inbox_.awaits_reply(id)) continue;
-    const std::string cause = copy->second.problem().empty() ? copy->second.needs_person() : copy->second.problem();
-    if (!cause.empty()) description.problems[request.topic] = cause;
+  for (const auto& [name, copy] : copies_) {
+    const std::string cause = copy.problem().empty() ? copy.needs_person() : copy.problem();
+    const auto waits = [&](const auto& entry) {
+      return entry.second.topic == name && inbox_.awaits_reply(entry.first);
+    };
+    if (!cause.empty() && std::ranges::any_of(inbox_.requests(), waits)) description.problems[name] = cause;
   }
   const Status written = inbox_.fill_log(description);
   if (!written)

@@ -1,5 +1,6 @@
 """What one erasure costs in processor time: with one request on record and with many, and among ten times the events.
-A lake, a sink to SQLite and `edgelog watch` obey it. The aims are ratios of at most 2 and 10."""
+A lake, a sink to SQLite and `edgelog watch` obey it; what they use while idle is subtracted.
+The aims are ratios of at most 2 and 10."""
 
 import json
 import resource
@@ -25,12 +26,15 @@ class Doors:
     """Imported events of 1,000 cards, with the workers that keep them."""
 
     def __init__(self, world: Connectors, events: int) -> None:
-        self.world, self.erased = world, 0
+        self.world, self.events, self.erased = world, events, 0
         world.create('doors', **{'retention.ms': '-1'})
         file = world.folder / 'doors.csv'
         rows = (f'{1_600_000_000 + 60 * n},door-{n % 20},c{n * 7 % CARDS:07},{n % 3}\n' for n in range(events))
         file.write_text('time,device,card,floor\n' + ''.join(rows))
+        # Workers fetch the batches of a request's first and last record once. A live site's have one event.
+        world.produce('doors', [('ams/door-0', {'card': 'first'})])
         world.run('import', file, '--site', 'ams', '--topic', 'doors', '--yes')
+        world.produce('doors', [('ams/door-0', {'card': 'last'})])
         stores = f'[sink.doors]\ntopics = ["doors"]\ndatabase = "sqlite:{world.folder}/doors.db"\n[kafka]\n'
         stores += f'[lake.years]\ntopics = ["doors"]\nurl = "{world.folder}/lake"\n'
         self.workers = {
@@ -43,22 +47,24 @@ class Doors:
     def seconds(self) -> dict[str, float]:
         return {name: cpu_seconds(process.pid) for name, process in self.workers.items()}
 
-    def settle(self) -> None:
-        """The watcher works on after the command has ended."""
+    def settle(self) -> dict[str, float]:
+        """The watcher works on after the command has ended. Returns the share of a core that each worker then uses."""
         while True:
-            before = sum(self.seconds().values())
-            time.sleep(4)
-            if sum(self.seconds().values()) - before < 0.2:
-                return
+            before, began = self.seconds(), time.monotonic()
+            time.sleep(5)
+            idle = {name: (now - before[name]) / (time.monotonic() - began) for name, now in self.seconds().items()}
+            if sum(idle.values()) < 0.08:
+                return idle
 
     def erase(self) -> dict[str, float]:
         self.erased += 1
         before, command, began = self.seconds(), command_seconds(), time.monotonic()
         (outcome,) = self.world.rows('erase', 'doors', '--where', f'card=c{self.erased:07}', '--yes')
-        assert outcome['rows'] == 2 * outcome['events'] > 0, outcome
+        assert outcome['rows'] == 2 * self.events // CARDS > 0, outcome
         costs = {'command': command_seconds() - command, 'elapsed': time.monotonic() - began}
-        self.settle()
-        return {name: now - before[name] for name, now in self.seconds().items()} | costs
+        idle, elapsed = self.settle(), time.monotonic() - began
+        costs['idle workers in each second'] = sum(idle.values())
+        return {name: now - before[name] - idle[name] * elapsed for name, now in self.seconds().items()} | costs
 
     def measure(self, title: str) -> dict[str, float]:
         rounds = [self.erase() for _ in range(ROUNDS)]

@@ -1,6 +1,8 @@
 """`edgelog import --replace` puts a file's rows in the place of the stored events, for every reader."""
 
 import json
+import re
+import shlex
 import time
 
 from procs import write_text
@@ -87,6 +89,33 @@ class Replace(UnionTest):
         world.edgelog('erase', 'climate', '--where', 'c=77', '--yes')
         self.assertIn('will drop 1 of 2 events, because an erasure', self.replace(whole, '--yes').stderr)
         self.assertEqual(self.asked(), [(HALL, 68)])
+
+    def test_each_field_keeps_its_name_and_type(self):
+        world = self.world
+        others = {'card': 4711, 'flat': '12', 'pad': '007', 'lit': True, 'extra': {'lqi': [3]}, 'note': '=1', 'state': 'on'}
+        others |= {'localTemp': 0.1 + 0.2, 'pin': 4}
+        world.produce('climate', [timed(HALL, DAY + 250, None, c=68, **others)])
+        for c, form in ((20, 'csv'), (21, 'json')):
+            lines = world.edgelog('query', f'SELECT device, event_time, {c} AS c, {", ".join(others)} FROM climate', f'--{form}')
+            file = write_text(self.folder / f'right.{form}', lines)
+            self.assert_replaces(file)
+            stored = json.loads(world.edgelog('consume', 'climate', '--json'))['value']
+            self.assertEqual(stored, {'c': c, **others})  # A query's JSON writes 4711 as 4711.0.
+            self.assertIs(stored['lit'], True)
+            self.assertIn('nothing left to import', self.assert_replaces(file))
+
+    def test_the_advised_export_takes_it_back_and_a_file_that_replaces_nothing_is_refused(self):
+        world = self.world
+        world.produce('climate', [reading(HALL, 1, 68), reading('south/hall', 1, 50)])
+        right = self.export('right.csv', '20 AS c, rh')
+        advice = re.search('first run: edgelog (.*) > old.csv', self.replace(right, '--dry-run').stdout)[1]
+        old = write_text(self.folder / 'old.csv', world.edgelog(*shlex.split(advice)))
+        keyed = write_text(self.folder / 'all.csv', world.edgelog('query', 'SELECT * FROM climate', '--csv'))
+        self.assertIn('is a whole key', self.replace(keyed, '--yes').stderr)
+        self.assertIn('nothing would be replaced', self.replace(right, '--shift', '1h', '--yes').stderr)
+        self.assert_replaces(right)
+        self.assert_replaces(old)
+        self.assertEqual(self.asked(), [(HALL, 68), ('south/hall', 50)])
 
     def test_it_waits_for_what_the_site_has_not_delivered(self):
         world = self.world

@@ -295,7 +295,12 @@ class Erasures(live.TestCase):
         self.assertRegex(self.edgelog(*words, '--dry-run').stdout, 'Those before .* cannot be computed again')
 
     def test_the_next_tenant_has_results_although_a_table_gives_their_key(self):
-        self.stage.query('rents', 'SELECT room AS key, price AS n FROM t JOIN rooms ON room = t.key', 'from.t = {}', 'tables.rooms = "rooms.csv"')
+        self.stage.query(
+            'rents',
+            'SELECT room AS key, price AS n FROM t JOIN rooms ON room = t.key',
+            'from.t = {}',
+            'tables.rooms = "rooms.csv"',
+        )
         self.reprice(10)
         self.enter('ams/1', DAYS[0], 7)
         self.stage.start()

@@ -30,6 +30,16 @@ bool looks_secret(const std::string& column, FileRules rules) {
   return is_secret_name(column) || (rules == FileRules::present && text::is_common_secret(plain_name(column)));
 }
 
+FieldType type_for(const std::set<json::Kind>& kinds) {
+  if (kinds.size() != 1) return FieldType::any;
+  switch (*kinds.begin()) {
+    case json::Kind::string: return FieldType::text;
+    case json::Kind::number: return FieldType::number;
+    case json::Kind::boolean: return FieldType::boolean;
+    default: return FieldType::any;
+  }
+}
+
 }  // namespace
 
 Status Columns::read_flags() {
@@ -73,6 +83,18 @@ bool Columns::is_among(const std::vector<std::string>& given, const std::string&
   return found;
 }
 
+// CSV has no types, and a guess would make a text of the card 4711, or localtemp of localTemp.
+void Columns::give_stored_field(Column& column, const std::set<json::Kind>& kinds) const {
+  const FieldType type = type_for(kinds);
+  if (type == FieldType::number) column.quantity = meter::quantity_of(column.name);
+  column.is_temperature = type == FieldType::number && column.name == "temperature_c";
+  column.field.emplace(FieldRule{.column = column.name,
+                                 .field = column.name,
+                                 .takes_json = kinds.contains(json::Kind::nested),
+                                 .is_exported = true},
+                       type, false, decimal_);
+}
+
 // A column that merely has the name of a boolean of the event model, such as a meter's `gas`, keeps its numbers.
 void Columns::give_field(Column& column, bool is_named_value) {
   const bool has_role = column.time_part != SIZE_MAX || column.device_part != SIZE_MAX || column.names_field ||
@@ -84,6 +106,11 @@ void Columns::give_field(Column& column, bool is_named_value) {
     if ((!has_role || one.column.find('*') == one.column.npos) && is_among({one.column}, column.name) && !given)
       given = &one;
   const bool is_text = is_among(options_.text, column.name);
+  const bool has_flag = given || is_text || is_among(options_.drop, column.name) ||
+                        is_among(options_.fahrenheit, column.name) || !options_.mean_power.empty();
+  if (const auto stored = options_.stored.find(column.name);
+      stored != options_.stored.end() && !has_role && !has_flag && !roles_.wide && roles_.field_from.empty())
+    return give_stored_field(column, stored->second);
   column.is_secret = !given && !has_role && looks_secret(column.name, options_.rules) &&
                      std::ranges::count(roles_.gpio_pins, column.name) == 0;
   if (is_among(options_.drop, column.name) || column.is_secret || (has_role && !given)) return;

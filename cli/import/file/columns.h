@@ -50,6 +50,7 @@ class Columns {
   Column* add(ByName& to, std::string_view name);
   bool is_among(const std::vector<std::string>& given, const std::string& name);
   void give_field(Column& column, bool is_named_value);
+  void give_stored_field(Column& column, const std::set<json::Kind>& kinds) const;
 
   const FileOptions& options_;
   const Roles& roles_;

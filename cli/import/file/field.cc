@@ -5,6 +5,7 @@
 #include <cmath>
 
 #include "common/csv/unit.h"
+#include "common/json/reader.h"
 #include "common/json/writer.h"
 #include "common/text/readings.h"
 
@@ -30,6 +31,26 @@ std::optional<bool> truth_of(std::string_view cell) {
   const std::string word = text::lower_case(cell);
   if (std::ranges::count(on, word) > 0) return true;
   return std::ranges::count(off, word) > 0 ? std::optional(false) : std::nullopt;
+}
+
+bool is_object_or_list(std::string_view cell) {
+  if (!cell.starts_with('{') && !cell.starts_with('[')) return false;
+  thread_local json::Reader reader;
+  std::vector<json::Field> fields;
+  std::vector<json::Value> values;
+  reader.clear(cell.size(), 1);
+  return static_cast<bool>(cell.starts_with('{') ? reader.read(cell, fields) : reader.read_array(cell, values));
+}
+
+// The reverse of csv::Writer::text().
+std::string without_guards(std::string_view cell) {
+  std::string plain;
+  for (std::size_t at = 0; at < cell.size(); ++at) {
+    const bool begins_part = at == 0 || std::string_view(",;\t\r\n").contains(cell[at - 1]);
+    const std::size_t next = cell[at] == '\'' && begins_part ? cell.find_first_not_of(" \"", at + 1) : cell.size();
+    if (next >= cell.size() || !std::string_view("=+-@\t\r\n").contains(cell[next])) plain += cell[at];
+  }
+  return plain;
 }
 
 }  // namespace
@@ -61,7 +82,18 @@ Field::Field(FieldRule rule, FieldType type, bool is_reading, csv::Decimal decim
 
 csv::Reading Field::append(const Cell& given, EventMembers& members) {
   Cell cell = given;
+  std::string unguarded;
+  if (rule_.is_exported && cell.type == Cell::Type::untold && cell.text.contains('\''))
+    cell.text = unguarded = without_guards(cell.text);
   if (const auto word = rule_.words.find(cell.text); word != rule_.words.end()) cell = {cell.name, word->second};
+  if (rule_.takes_json && is_object_or_list(cell.text)) {
+    members.fields.append(opening_).append(cell.text);
+    return csv::Reading::good;
+  }
+  return append_plain(cell, members);
+}
+
+csv::Reading Field::append_plain(const Cell& cell, EventMembers& members) {
   if (cell.type != Cell::Type::number && is_identifier(cell.text)) {
     if (rule_.field == "value" && is_reading_) return set_aside(cell.text, members);
     if (type_ == FieldType::any) {

@@ -16,6 +16,8 @@ struct FieldRule {
   double factor = 1;
   std::map<std::string, std::string, std::less<>> words = {};
   bool from_fahrenheit = false, is_mean_power = false;
+  bool takes_json = false;   // A text that is a JSON object or list is stored as that.
+  bool is_exported = false;  // A table's cell may have the apostrophes that our exports put before formulas.
 };
 Result<FieldRule> parse_field_rule(std::string_view given);
 
@@ -48,6 +50,7 @@ class Field {
   }
 
  private:
+  csv::Reading append_plain(const Cell& cell, EventMembers& members);
   csv::Reading append_number(const Cell& cell, EventMembers& members);
   std::optional<double> factor_for(std::string_view unit) const;
   bool convert(double factor);

@@ -1,12 +1,18 @@
 #pragma once
 // What the user says about a file, as the flags have it. Whatever is empty is found from the file.
+#include <map>
+#include <set>
 #include <string>
 #include <vector>
+
+#include "common/json/reader.h"
 
 namespace edgelog::ops::importing {
 
 // The rules of 0.7 only serve to recognise its imports.
 enum class FileRules : unsigned char { present, of_0_7 };
+
+using FieldKinds = std::map<std::string, std::set<json::Kind>>;
 
 struct FileOptions {
   std::string path;
@@ -21,6 +27,7 @@ struct FileOptions {
   std::vector<std::string> fahrenheit = {};
   std::string mean_power = {};  // start or end: amounts are mean power, and that is what their time marks
   FileRules rules = FileRules::present;
+  FieldKinds stored = {};  // of the events that the file replaces; a column of such a name becomes that field again
 };
 
 }  // namespace edgelog::ops::importing
