@@ -104,6 +104,8 @@ TEST(AgentLog, AStreamWhoseLogWentBackRemembersTheEpochBeforeThat) {
 
 TEST(AgentLog, AStreamRemembersARepeatThatNoCheckHasFollowed) {
   StreamRow row, read;
+  row.acknowledged.producer = ProducerId{7};
+  row.acknowledged.offset = Offset{900};
   for (const bool unchecked : {true, false}) {
     row.repeat_unchecked = unchecked;
     ASSERT_TRUE(decode_row(encode_row(row), read));
