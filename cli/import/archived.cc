@@ -3,6 +3,7 @@
 #include "common/text/history.h"
 #include "lake/reader/archive.h"
 #include "lake/reader/holes.h"
+#include "lake/reader/rereading.h"
 #include "lake/rows/fixed_columns.h"
 #include "lake/scan/record_maker.h"
 #include "ops/adapters/terminal.h"
@@ -54,10 +55,8 @@ Status take_file(const Archive& archive, const lake::DataFile& file, const Impor
   return Ok{};
 }
 
-}  // namespace
-
-Status read_archived(Cluster& cluster, const ImportRecord& own, const Findings& file, const Imports& all,
-                     const TakeStored& take) {
+Status take_table(Cluster& cluster, const ImportRecord& own, const Findings& file, const Imports& all,
+                  const TakeStored& take) {
   const auto archive = TAKE(Archive::open(cluster, own.topic, rows_near(own, file, all), Prefer::log));
   const auto& missing = archive.missing();
   if (missing && missing->makes_incomplete() && !is_hole(*missing)) return missing->error();
@@ -67,6 +66,14 @@ Status read_archived(Cluster& cluster, const ImportRecord& own, const Findings& 
     TRY(take_file(archive, one, all, take));
   }
   return Ok{};
+}
+
+}  // namespace
+
+// A second attempt gives `take` some events again.
+Status read_archived(Cluster& cluster, const ImportRecord& own, const Findings& file, const Imports& all,
+                     const TakeStored& take) {
+  return reading_again_if_replaced([&] { return take_table(cluster, own, file, all, take); });
 }
 
 }  // namespace edgelog::ops::importing

@@ -1,6 +1,7 @@
 #include "cli/import/repeats.h"
 
 #include <algorithm>
+#include <set>
 
 namespace edgelog::ops::importing {
 
@@ -36,7 +37,9 @@ std::optional<Repeats::Pair> Repeats::find(const std::function<bool(const Pair&)
   std::multimap<Changes::Change, const std::string*> by_change;
   for (const auto& [name, device] : file_.devices)
     for (const Changes::Change& change : device.changes.all()) by_change.emplace(change, &name);
-  for (const auto& [other, events] : others_) {
+  for (const auto& [other, kept] : others_) {
+    // An event that was read from the lake twice counts once.
+    const std::vector<Changes::Change> events(std::from_range, std::set<Changes::Change>(std::from_range, kept));
     std::map<const std::string*, int> common;
     for (const Changes::Change& event : events)
       for (auto [at, end] = by_change.equal_range(event); at != end; ++at)
