@@ -29,7 +29,8 @@ ObeyedRequest total_of(const std::vector<SinkReport>& reports, const std::vector
 
 void add_own_table_lines(const SinkReport& report, const ObeyedRequest& total, bool is_undo, Outcome& outcome) {
   std::vector<std::string> names = report.former_tables;
-  if (report.target == SinkReport::Target::own_table) names.insert(names.begin(), report.table);
+  if (report.target == SinkReport::Target::own_table && !report.table.empty())
+    names.insert(names.begin(), report.table);
   if (names.empty()) return;
   const bool are_several = names.size() > 1;
   const std::string table =
@@ -114,6 +115,9 @@ void add_sink_lines(const Act& act, const std::vector<SinkReport>& reports, cons
   if (report.target != SinkReport::Target::own_table && !has_skipped_import)
     outcome.add_step(fmt::format("What the sink {} has copied of {}", report.sink, report.topic),
                      step_for(report, requests.front()));
+  if (report.is_of_former_topic() && report.table.empty() && report.copies.empty())
+    outcome.add_step(fmt::format("What the sink {} has copied of {}", report.sink, report.topic),
+                     "its present database has no table of that topic, so delete the rows in its former one");
   if (lines() == lines_before)
     outcome.checked.push_back(fmt::format("The sink {} has none of these events of {}.", report.sink, report.topic));
 }

@@ -2,6 +2,7 @@
 #include <fmt/core.h>
 
 #include <algorithm>
+#include <ranges>
 
 #include "common/text/connect_marks.h"
 #include "erase/log/finder.h"
@@ -55,6 +56,10 @@ class SinkStore final : public Store {
   bool lacks_corrections(const Awaited& awaited) const;
   const Job* announced(const std::string& sink) const;
   bool has_members(const std::string& sink) const;
+  bool has_left(const std::string& sink, const std::string& topic) const;
+  bool erases_in(const std::string& topic) const { return act_.is_erasure() && !requests_of(topic).empty(); }
+  bool has_obeyed_all(const SinkReport& report) const;
+  Result<bool> has_copied_to_database(const Group& group, const std::string& topic);
   std::vector<lake::Request> requests_of(const std::string& topic) const;
   std::vector<SinkReport> reports_of(const Awaited& awaited, std::size_t partitions) const;
   // True once it has its lines.
@@ -106,6 +111,23 @@ bool SinkStore::has_members(const std::string& sink) const {
   return group != groups_.end() && !group->members.empty();
 }
 
+bool SinkStore::has_left(const std::string& sink, const std::string& topic) const {
+  const Job* const job = has_members(sink) ? announced(sink) : nullptr;
+  return job != nullptr && !job->topics.empty() && !std::ranges::contains(job->topics, topic);
+}
+
+bool SinkStore::has_obeyed_all(const SinkReport& report) const {
+  return std::ranges::all_of(requests_of(report.topic),
+                             [&](const lake::Request& request) { return has_obeyed(report, request); });
+}
+
+Result<bool> SinkStore::has_copied_to_database(const Group& group, const std::string& topic) {
+  const auto stored = TAKE(read_offset_metadata(cluster_, group.name));
+  return std::ranges::any_of(stored, [&](const OffsetMetadata& offset) {
+    return offset.topic == topic && offset.text == text::database_sink_metadata;
+  });
+}
+
 // Kafka Connect names its groups likewise. A webhook that is down has nothing to delete, and obeys when it starts.
 Result<bool> SinkStore::must_answer(const Group& group, const std::string& sink) {
   if (!group.members.empty() && announced(sink) != nullptr) return true;
@@ -120,25 +142,30 @@ Status SinkStore::add_consumer(const Group& group, const std::string& topic, Out
     return Ok{};
   }
   const std::string sink = group.name.substr(lake::group_prefix.size());
-  const auto answers = TAKE(must_answer(group, sink));
   // A group keeps its offsets in a topic that its sink no longer reads.
-  const Job* const job = group.members.empty() ? nullptr : announced(sink);
-  const bool has_left = job != nullptr && !job->topics.empty() && std::ranges::count(job->topics, topic) == 0;
+  const bool is_former = has_left(sink, topic);
+  const auto answers = TAKE(is_former ? has_copied_to_database(group, topic) : must_answer(group, sink));
   const std::vector<lake::Request> requests = requests_of(topic);
-  if (!answers || has_left || !cluster_.topic(topic) || requests.empty()) {
+  const bool searches = is_former ? erases_in(topic) : cluster_.topic(topic) && !requests.empty();
+  if (!answers || !searches) {
     outcome.add_step(copied_by(sink, topic), "delete the rows in its database or service");
     return Ok{};
   }
   Awaited& awaited = awaited_.emplace_back(Awaited{sink, topic});
-  if (requests.front().results) awaited.results = TAKE(whole_log(cluster_, topic));
+  if (!is_former && requests.front().results) awaited.results = TAKE(whole_log(cluster_, topic));
   return Ok{};
 }
 
-// A report outlasts the group of a sink that was removed.
+// A report outlasts the group of a sink that was removed, and the offsets in a topic that a sink has left.
 void SinkStore::add_former_sinks(Outcome& outcome) {
-  for (const auto& [key, report] : reports_) {
+  for (const SinkReport& report : std::views::values(reports_)) {
     const auto group = std::ranges::find(groups_, std::string(lake::group_prefix) + report.sink, &Group::name);
-    if (report.partition == 0 && (group == groups_.end() || !is_consumer_of(*group, report.topic)))
+    if (group != groups_.end() && is_consumer_of(*group, report.topic)) continue;
+    const bool is_former = reports_.contains(key_of({report.sink, report.topic, former_topic_partition}));
+    if (report.partition != (is_former ? former_topic_partition : 0)) continue;
+    if (is_former && group != groups_.end() && erases_in(report.topic))
+      awaited_.push_back({report.sink, report.topic});
+    else
       outcome.add_step(copied_by(report.sink, report.topic),
                        "it no longer reads that topic, so delete the rows yourself");
   }
@@ -154,6 +181,9 @@ Status SinkStore::find_sinks(Outcome& outcome) {
 }
 
 std::vector<SinkReport> SinkStore::reports_of(const Awaited& awaited, std::size_t partitions) const {
+  SinkReport former{awaited.sink, awaited.topic, former_topic_partition};
+  if (const auto found = reports_.find(key_of(former)); found != reports_.end()) former = found->second;
+  if (has_left(awaited.sink, awaited.topic) || (act_.is_erasure() && has_obeyed_all(former))) return {former};
   std::vector<SinkReport> reports;
   for (SinkReport wanted{awaited.sink, awaited.topic}; reports.size() < partitions; ++wanted.partition) {
     const auto found = reports_.find(key_of(wanted));
@@ -183,6 +213,8 @@ std::string SinkStore::obstacle_of(const Awaited& awaited, const std::vector<Sin
     if (!report.problem.empty()) return report.problem;
   if (std::ranges::any_of(reports, &SinkReport::is_busy)) return "it is still searching its table";
   if (const Job* const job = announced(awaited.sink); job != nullptr && job->has_problem()) return job->reason;
+  if (reports.front().is_of_former_topic())
+    return "it no longer reads that topic, and does not answer for it; add the topic to its `topics` again";
   if (!reports.front().obeyed.empty() && lacks_corrections(awaited)) return "it has yet to store the corrected results";
   return fmt::format("it does not answer; it needs version 0.10, and the rights to read {} and to write {}",
                      lake::erasures_topic, workers_topic);
@@ -192,11 +224,10 @@ bool SinkStore::settle(Awaited& awaited, bool is_late, Outcome& outcome) {
   const auto topic = cluster_.topic(awaited.topic);
   const auto reports = reports_of(awaited, std::max<std::size_t>(1, topic ? topic->partitions.size() : 0));
   const std::vector<lake::Request> requests = requests_of(awaited.topic);
-  const auto has_obeyed_all = [&](const SinkReport& report) {
-    return std::ranges::all_of(requests, [&](const lake::Request& request) { return has_obeyed(report, request); });
-  };
-  const bool has_answered = std::ranges::all_of(reports, has_obeyed_all);
-  if (has_answered && (reports.front().target != SinkReport::Target::own_table || !lacks_corrections(awaited))) {
+  const bool has_answered = std::ranges::all_of(reports, [this](const SinkReport& one) { return has_obeyed_all(one); });
+  const bool gets_corrections =
+      reports.front().target == SinkReport::Target::own_table && !reports.front().is_of_former_topic();
+  if (has_answered && (!gets_corrections || !lacks_corrections(awaited))) {
     add_sink_lines(act_, reports, requests, outcome);
     return true;
   }

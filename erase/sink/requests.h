@@ -20,6 +20,7 @@ class Requests {
   Status read_on();
   // Changes whenever the requests do.
   std::uint64_t edition() const { return edition_; }
+  bool empty() const { return requests_.empty(); }
   // The oldest first. They last as long as this object.
   std::vector<const lake::Request*> of_topic(const std::string& topic) const;
   // Forgets which offsets the requests cover, since the log may be a restored one.

@@ -3,12 +3,15 @@
 #include <fmt/core.h>
 
 #include <algorithm>
+#include <ranges>
 
 #include "common/base/hash.h"
 #include "common/base/log.h"
 #include "common/io/loop.h"
+#include "common/text/connect_marks.h"
 #include "erase/request/versions.h"
 #include "erase/sink/renamed_rows.h"
+#include "ops/kafka/groups.h"
 #include "ops/kafka/table_writer.h"
 #include "ops/kafka/workers.h"
 
@@ -20,6 +23,11 @@ bool deletes_stored_rows(const lake::Request* request) {
   return request->version == lake::everywhere_version || request->version == lake::undo_version;
 }
 
+// The table of a former topic would get neither a replacement's new rows nor those that an undo brings back.
+bool is_erasure(const lake::Request* request) {
+  return request->version == lake::everywhere_version && !request->replaced;
+}
+
 bool spares_later_results(const lake::Request* request) { return request->results && request->results->open_from; }
 
 // A row of edgelog_offsets under a name that no topic can have. With the topic's own name it could be too long.
@@ -28,11 +36,43 @@ Place note_place(const ops::SinkReport& report, const std::string& id) {
           static_cast<std::int32_t>(report.partition)};
 }
 
+// A request that each partition obeyed before the sink left the topic is done. A second search would take the results
+// that a query has corrected since.
+void inherit_note(ops::SinkReport report, const std::string& id, std::map<Place, Stored>& notes) {
+  const Place own = note_place(report, id);
+  std::optional<Stored> inherited;
+  for (const Place& place : std::views::keys(notes)) {
+    if (place.topic != report.topic) continue;
+    report.partition = place.partition;
+    const auto noted = notes.find(note_place(report, id));
+    if (noted == notes.end() || noted->second.next == 0) return;
+    if (!inherited) inherited = noted->second;
+  }
+  if (inherited) notes.try_emplace(own, *inherited);
+}
+
+bool is_present_table(const SearchedTable& table, const ops::SinkReport& report) {
+  return !report.is_of_former_topic() && table.name == report.table;
+}
+
+TableQuestion question_about(const ErasingSink& sink, const std::string& topic) {
+  if (!sink.table.empty()) return {sink.name, topic, sink.table, sink.topics};
+  if (std::ranges::contains(sink.topics, topic)) return {sink.name, topic, topic, {topic}};
+  return {sink.name, topic, topic, {}};
+}
+
 void add_table(const SearchedTable& table, StoredRows& rows, ops::SinkReport& report) {
+  if (report.table.empty()) report.table = table.name;
   if (table.name != report.table) report.former_tables.push_back(table.name);
   if (report.files_step.empty()) report.files_step = rows.files_step(table.name);
   for (const std::string& topic : table.other_topics)
     if (!std::ranges::contains(report.other_topics, topic)) report.other_topics.push_back(topic);
+}
+
+void add_tables(const SinkTables& found, StoredRows& rows, ops::SinkReport& report) {
+  if (found.is_present_owners) report.target = ops::SinkReport::Target::owners_table;
+  for (const SearchedTable& table : found.searched) add_table(table, rows, report);
+  for (const auto& [what, step] : found.copies) report.copies.push_back({what, step});
 }
 
 void add_outcome(const ops::ObeyedRequest& in_table, ops::ObeyedRequest& total) {
@@ -82,6 +122,42 @@ Status SinkErasures::obey_all(const RestoreRows& restore) {
     if (task.requests.empty()) continue;
     if (Status obeyed = obey_task(task); !obeyed) status = std::move(obeyed);
   }
+  const Status former = answers_for_former_topics() ? obey_for_former_topics() : Ok{};
+  return status ? former : status;
+}
+
+// One worker does: the one with partition 0 of the sink's first topic that exists.
+bool SinkErasures::answers_for_former_topics() const {
+  const auto first = std::ranges::find_if(sink_.topics, [this](const std::string& topic) {
+    return std::ranges::contains(reader_.assigned(), topic, &Place::topic) || cluster_.topic(topic);
+  });
+  return first != sink_.topics.end() && std::ranges::contains(reader_.assigned(), Place{*first, 0});
+}
+
+// The command goes by the group's offsets, so it also waits for a topic that went to another database.
+Result<std::set<std::string>> SinkErasures::former_topics() {
+  std::set<std::string> topics;
+  if (sink_.store != nullptr) topics = TAKE(written_topics(*sink_.store));
+  const auto committed = TAKE(ops::read_offset_metadata(cluster_, std::string(lake::group_prefix) + sink_.name));
+  for (const ops::OffsetMetadata& offset : committed)
+    if (offset.text == text::database_sink_metadata) topics.insert(offset.topic);
+  for (const std::string& topic : sink_.topics) topics.erase(topic);
+  return topics;
+}
+
+// A topic without requests gets a report too, so that the command knows of it after the group's offsets have expired.
+Status SinkErasures::obey_for_former_topics() {
+  const auto topics = former_topics();
+  if (!topics) return requests_.empty() ? Status(Ok{}) : topics.error();
+  Status status = Ok{};
+  for (const std::string& topic : *topics) {
+    Task task{{{sink_.name, topic, ops::former_topic_partition}}, requests_.of_topic(topic)};
+    std::erase_if(task.requests, std::not_fn(is_erasure));
+    if (task.requests.empty())
+      static_cast<void>(publish(task));
+    else if (Status obeyed = obey_task(task); !obeyed)
+      status = std::move(obeyed);
+  }
   return status;
 }
 
@@ -103,19 +179,14 @@ Status SinkErasures::obey_task(Task& task) {
 
 // The failure of an erasure does not hold up an undo, nor the reverse.
 Status SinkErasures::obey_in_tables(Task& task) {
-  const std::string& topic = task.reports.front().topic;
-  const TableQuestion question{sink_.name, topic, sink_.table.empty() ? topic : sink_.table,
-                               sink_.table.empty() ? std::vector{topic} : sink_.topics};
+  const TableQuestion question = question_about(sink_, task.reports.front().topic);
   for (ops::SinkReport& report : task.reports) {
+    if (report.is_of_former_topic()) continue;
     report.table = question.present_table;
     report.is_latest = sink_.is_latest;
   }
   SinkTables found = TAKE(find_tables(*sink_.store, question));
-  for (ops::SinkReport& report : task.reports) {
-    if (found.is_present_owners) report.target = ops::SinkReport::Target::owners_table;
-    for (const SearchedTable& table : found.searched) add_table(table, *sink_.store->stored_rows(), report);
-    for (const auto& [what, step] : found.copies) report.copies.push_back({what, step});
-  }
+  for (ops::SinkReport& report : task.reports) add_tables(found, *sink_.store->stored_rows(), report);
   task.tables = std::move(found.searched);
   task.strays = std::move(found.strays);
   // Without a note, a table that is created later would be searched at the next start, and lose later results.
@@ -123,6 +194,8 @@ Status SinkErasures::obey_in_tables(Task& task) {
       (found.is_present_owners || std::ranges::none_of(task.requests, spares_later_results)))
     return Ok{};
   task.notes = TAKE(sink_.store->offsets());
+  if (task.reports.front().is_of_former_topic())
+    for (const lake::Request* request : task.requests) inherit_note(task.reports.front(), request->id, task.notes);
   const Status erased = erase(task, false);
   const Status undone = erase(task, true);
   return erased ? undone : erased;
@@ -171,7 +244,7 @@ Status SinkErasures::erase(Task& task, bool undoes) {
   const auto going_on = [this] { return !stop_; };
   RenamedRows renamed(*sink_.store, due, obeyed, going_on);
   for (const SearchedTable& table : task.tables) {
-    const bool is_present = table.name == task.reports.front().table;
+    const bool is_present = is_present_table(table, task.reports.front());
     const bool restores = undoes && sink_.is_latest && is_present;
     // A table of latest rows has never taken imported history, except replayed events, which it marks.
     if (restores && !std::ranges::contains(table.description.columns, import_column, &Column::name)) continue;

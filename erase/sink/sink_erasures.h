@@ -40,6 +40,9 @@ class SinkErasures final : public Erasures {
     return obeyed_[{report.topic, static_cast<std::int32_t>(report.partition)}];
   }
   Status obey_all(const RestoreRows& restore);
+  bool answers_for_former_topics() const;
+  Result<std::set<std::string>> former_topics();
+  Status obey_for_former_topics();
   Status obey_task(Task& task);
   Status obey_in_tables(Task& task);
   std::vector<lake::Request> take_due(const Task& task, bool undoes);

@@ -36,6 +36,7 @@ class TableFinder {
   bool is_about(const OffsetRow& row, const std::string& table) const {
     return row.note ? is_same(row.note->name, table) : row.last_record.contains(table_word(table, rules_));
   }
+  bool reads_topic() const { return std::ranges::contains(question_.present_topics, question_.topic); }
   bool has_written(const std::string& table) const;
   void add_name(const std::string& table);
   Status add_marked(const std::string& qualified);
@@ -83,7 +84,7 @@ Status TableFinder::add_marked(const std::string& qualified) {
   bool is_known = false;
   for (const std::string& name : {qualified, qualified.substr(qualified.find('.') + 1)}) {
     if (has_written(name)) add_name(name);
-    is_known = is_known || is_same(name, question_.present_table) ||
+    is_known = is_known || (reads_topic() && is_same(name, question_.present_table)) ||
                std::ranges::any_of(offsets_, [&](const OffsetRow& row) { return is_about(row, name); });
   }
   if (is_known) return Ok{};
@@ -104,8 +105,8 @@ void TableFinder::add_vanished(const std::string& table) {
 
 SearchedTable TableFinder::with_notes(const std::string& name, Description description) const {
   SearchedTable table{name, std::move(description), rules_};
-  const bool is_present = name == question_.present_table;
-  if (is_present) table.other_topics.insert_range(question_.present_topics);
+  const bool is_present = reads_topic() && name == question_.present_table;
+  if (name == question_.present_table) table.other_topics.insert_range(question_.present_topics);
   for (const OffsetRow& row : offsets_) {
     if (!is_about(row, name)) continue;
     if (!row.note) {
@@ -129,7 +130,7 @@ Status TableFinder::add_table(const std::string& table) {
   };
   const bool exists = TAKE(rows_.has_table(table));
   if (std::ranges::any_of(offsets_, tells_of_vanishing) || (!exists && has_written(table))) add_vanished(table);
-  const bool is_present = table == question_.present_table;
+  const bool is_present = reads_topic() && table == question_.present_table;
   if (!exists || (!is_present && !has_written(table))) return Ok{};
   auto description = TAKE(rows_.describe(table));
   if (description.own) {
@@ -161,6 +162,17 @@ Result<SinkTables> TableFinder::run() {
 Result<SinkTables> find_tables(TableStore& store, const TableQuestion& question) {
   TRY(store.connect());
   return TableFinder(store, question).run();
+}
+
+Result<std::set<std::string>> written_topics(TableStore& store) {
+  TRY(store.connect());
+  const auto offsets = TAKE(store.offsets());
+  std::set<std::string> topics;
+  for (const auto& [place, stored] : offsets) {
+    if (const auto note = written_table_in(place.topic, stored.last_record)) topics.insert_range(note->topics);
+    if (!place.topic.contains('/')) topics.insert(place.topic);
+  }
+  return topics;
 }
 
 }  // namespace edgelog::connect

@@ -25,9 +25,11 @@ struct SinkTables {
 
 struct TableQuestion {
   std::string sink, topic, present_table;
-  std::vector<std::string> present_topics;  // that the settings send there
+  std::vector<std::string> present_topics;  // that the settings send there; without `topic` if the sink has left it
 };
 
 Result<SinkTables> find_tables(TableStore& store, const TableQuestion& question);
+// The topics of which the sink has offsets or has noted a table in this database.
+Result<std::set<std::string>> written_topics(TableStore& store);
 
 }  // namespace edgelog::connect

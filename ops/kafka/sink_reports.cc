@@ -71,6 +71,7 @@ std::optional<SinkReport> sink_report_in(const EventView& record) {
   const Object told = Object::parse(reader, record.value());
   const auto target = std::ranges::find(sink_target_names, told.text("target"));
   if (told.count("v") != 1 || target == sink_target_names.end()) return std::nullopt;
+  static_assert(former_topic_partition == unknown, "count() gives `unknown` for a negative number");
   SinkReport report{told.text("sink"), told.text("topic"), told.count("partition")};
   report.target = static_cast<SinkReport::Target>(target - sink_target_names.begin());
   report.table = told.text("table");

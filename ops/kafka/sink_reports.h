@@ -8,6 +8,8 @@
 namespace edgelog::ops {
 
 inline constexpr std::size_t reported_requests_max = 1000;
+// The `partition` of the one report about a topic that the sink no longer reads.
+inline constexpr std::int64_t former_topic_partition = -1;
 
 struct ObeyedRequest {
   std::string id;
@@ -41,6 +43,8 @@ struct SinkReport {
   std::vector<std::string> former_tables = {};  // that it has searched too
   std::vector<Copy> copies = {};
   bool is_latest = false;  // Its table has one row for each key.
+
+  bool is_of_former_topic() const { return partition == former_topic_partition; }
 };
 
 std::string key_of(const SinkReport& report);

@@ -164,6 +164,37 @@ def former_tables_are_searched_and_what_has_vanished_is_named(world: Connectors,
     erase(world, 'doors', '--where', 'n=4')
 
 
+def a_sink_searches_the_tables_of_a_topic_that_it_has_left(world: Connectors, database: Database) -> None:
+    """One sink has a table for each topic, one shares its table between both, and one writes the owner's table."""
+
+    def sinks(topics: str) -> str:
+        owned = sink(database, topics, 'owned', table='owned', add_columns=False)
+        return sink(database, topics, 'each') + sink(database, topics, 'both', table='entries') + owned
+
+    def tables() -> list[list[int]]:
+        return [numbers(database, table) for table in ('doors', 'gates', 'entries', 'owned')]
+
+    for n, topic in enumerate(('doors', 'gates')):
+        world.create(topic, 2)
+        world.produce(topic, [entry(n, CARD), entry(n + 2, 'x')])
+    database.sql('CREATE TABLE owned (key text, n int, misfits text)')
+    first = world.worker(sinks('doors,gates')).start()
+    world.expect(tables, [[0, 2], [1, 3], [0, 1, 2, 3], [0, 1, 2, 3]])
+    first.process.stop()
+    world.worker(sinks('gates')).start()
+    world.produce('gates', [entry(4, 'y')])
+    everyone = [0, 1, 2, 3, 4]
+    world.expect(tables, [[0, 2], [1, 3, 4], everyone, everyone])
+
+    said = erase(world, 'doors', '--where', f'card={CARD}', code=1)
+    assert 'Erased 1 row from table doors of the sink each.' in said, said
+    assert '2 rows in table entries that may come from gates' in said, said
+    assert 'delete the rows in table owned, which the sink has not created' in said, said
+    assert tables() == [[2], [1, 3, 4], everyone, everyone]
+    erase(world, 'doors', 'gates', '--where', f'card={CARD}')
+    assert tables() == [[2], [3, 4], [2, 3, 4], everyone]
+
+
 def a_row_that_may_be_from_before_the_request_fails_the_erasure(world: Connectors, database: Database) -> None:
     """One clock was never set, and one is ahead. Then the owner renames the key's column."""
     world.create('doors')
@@ -358,6 +389,7 @@ ALL = [
     a_similar_value_keeps_its_row,
     a_column_of_another_kind_confuses_no_values,
     former_tables_are_searched_and_what_has_vanished_is_named,
+    a_sink_searches_the_tables_of_a_topic_that_it_has_left,
     a_row_that_may_be_from_before_the_request_fails_the_erasure,
     a_wide_table_loses_its_row,
     a_sink_that_is_killed_while_it_erases_finishes_later,

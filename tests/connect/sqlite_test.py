@@ -32,3 +32,18 @@ def test_the_files_lose_the_value_also_by_lake_erase(world: Connectors) -> None:
     erase(world, 'doors', '--where', f'card={CARD}')
     stored = b''.join(file.read_bytes() for file in world.folder.glob('sink.db*'))
     assert (CARD.encode() in stored, b'Yp-17' in stored, numbers(database, 'doors')) == (False, False, [2])
+
+
+def test_a_topic_that_went_to_another_database_is_listed(world: Connectors) -> None:
+    former, present = SqliteFile(world.folder / 'former.db'), SqliteFile(world.folder / 'present.db')
+    for topic in ('doors', 'gates'):
+        world.create(topic)
+        world.produce(topic, [entry(0, CARD)])
+    first = world.worker(sink(former, 'doors', 'db')).start()
+    world.expect(lambda: numbers(former, 'doors'), [0])
+    world.wait(lambda: '"committed":1' in world.run('group', 'describe', 'connect-db', '--json').stdout, 'the sink has committed')
+    first.process.stop()
+    world.worker(sink(present, 'gates', 'db')).start()
+    world.expect(lambda: numbers(present, 'gates'), [0])
+    assert 'so delete the rows in its former one' in erase(world, 'doors', '--where', f'card={CARD}')
+    assert [numbers(former, 'doors'), numbers(present, 'gates')] == [[0], [0]]
