@@ -70,14 +70,17 @@ void warn_of_other_connection(const JobHistory& history, const JobFlow& job, con
                                     route.from, theirs.connection, route.connection));
 }
 
+void add_origins(const JobFlow& job, std::set<std::string>& origins) {
+  for (const Route& route : job.routes)
+    if (route.connection.empty() && origins.contains(route.to))
+      origins.insert(job.query ? route.from : job.copied_table);
+}
+
 // The topic, and the topics and tables from which these jobs derive its records.
 std::set<std::string> origins_of(const std::string& topic, const JobFlows& jobs) {
   std::set<std::string> origins{topic};
   for (std::size_t known = 0; std::exchange(known, origins.size()) != origins.size();)
-    for (const JobFlow& job : jobs)
-      for (const Route& route : job.routes)
-        if (route.connection.empty() && origins.contains(route.to))
-          origins.insert(job.query ? route.from : job.copied_table);
+    for (const JobFlow& job : jobs) add_origins(job, origins);
   return origins;
 }
 

@@ -84,6 +84,14 @@ void add_outcome(const ops::ObeyedRequest& in_table, ops::ObeyedRequest& total) 
   add_left(total, in_table.left);
 }
 
+void set_busy(std::span<ops::SinkReport> reports, bool is_busy) {
+  for (ops::SinkReport& report : reports) report.is_busy = is_busy;
+}
+
+void add_outcomes(const auto& in_table, std::span<ops::ObeyedRequest> obeyed) {
+  for (std::size_t i = 0; i < obeyed.size(); ++i) add_outcome(in_table[i], obeyed[i]);
+}
+
 }  // namespace
 
 void SinkErasures::restart() {
@@ -251,14 +259,14 @@ Status SinkErasures::erase(Task& task, bool undoes) {
     const TableErasure erasure = erasure_in(table, is_present, due, undoes);
     TableEraser eraser(*sink_.store, erasure, going_on);
     has_searched |= eraser.has_work();
-    for (ops::SinkReport& report : task.reports) report.is_busy = has_searched;
+    set_busy(task.reports, has_searched);
     if (eraser.has_work()) static_cast<void>(publish(task));  // The rows must go even if nobody can be told.
     const auto in_table = TAKE(eraser.run());
-    for (std::size_t i = 0; i < due.size(); ++i) add_outcome(in_table[i], obeyed[i]);
+    add_outcomes(in_table, obeyed);
     if (restores) TRY(task.restore(task.reports.front().topic));
     TRY(renamed.search_successors(table, erasure.form));
   }
-  for (ops::SinkReport& report : task.reports) report.is_busy = true;
+  set_busy(task.reports, true);
   if (!task.strays.empty()) static_cast<void>(publish(task));
   for (const SearchedTable& table : task.strays) TRY(renamed.search_stray(table, {sink_.is_wrapped}));
   return note(task, obeyed, has_searched || task.tables.empty());

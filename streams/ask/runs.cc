@@ -67,6 +67,12 @@ std::string_view at_own_time_if_idle(const StoredRow& first, std::span<const met
   return buffer += rest;
 }
 
+std::string_view with_step_cells(std::string_view cells, std::span<const meter::Step> steps, std::string& buffer) {
+  buffer = cells;
+  for (const meter::Step& step : steps) add_step_cells(buffer, step);
+  return buffer;
+}
+
 bool groups_rows(const Query& query) {
   const std::vector<Token> tokens = tokens_of(query.sql);
   for (std::size_t i = 0; i + 1 < tokens.size(); ++i)
@@ -233,9 +239,7 @@ Status RunMaker::count(std::size_t source, const KeyedRows::Group& meter, Made& 
           if (!place || made.events == 1) place = made.partials->place_of(meter.key);  // A drain ends it.
           made.partials->add(*place, row.time(), numbers.in(row, steps));
         } else {
-          all_cells = cells;
-          for (const meter::Step& step : steps) add_step_cells(all_cells, step);
-          made.runs.add(source, {0, 0, meter.key, all_cells});
+          made.runs.add(source, {0, 0, meter.key, with_step_cells(cells, steps, all_cells)});
         }
         return after_row();
       });
