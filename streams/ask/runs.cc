@@ -53,26 +53,6 @@ bool is_aggregate_call(std::span<const Token> tokens) {
   return false;
 }
 
-// A meter's first reading closes no period. At its booked time it would add an empty one before the meter's first.
-std::string_view at_own_time_if_idle(const StoredRow& first, std::span<const meter::Step> steps, Millis end,
-                                     std::string& buffer) {
-  const Millis own = meter::read_at(first.time());
-  const auto counts = [](const meter::Step& step) {
-    return step.used || (step.in_doubt() && step.doubt != meter::Doubt::first_reading);
-  };
-  std::string_view rest = first.row.cells;
-  if (own >= end || std::ranges::any_of(steps, counts)) return rest;
-  take_cell(rest);
-  add_cell(buffer, own);
-  return buffer += rest;
-}
-
-std::string_view with_step_cells(std::string_view cells, std::span<const meter::Step> steps, std::string& buffer) {
-  buffer = cells;
-  for (const meter::Step& step : steps) add_step_cells(buffer, step);
-  return buffer;
-}
-
 bool groups_rows(const Query& query) {
   const std::vector<Token> tokens = tokens_of(query.sql);
   for (std::size_t i = 0; i + 1 < tokens.size(); ++i)
@@ -217,32 +197,29 @@ Status RunMaker::count(std::size_t source, const KeyedRows::Group& meter, Made& 
   const Shortcut& shortcut = period_.shortcut(source);
   if (shortcut.folds() && !made.partials) made.partials.emplace(shortcut);
   MeterNumbers numbers(shortcut, query_.sources[source]);
-  std::string all_cells, first_cells;
-  bool is_first = period_.question().window.empty() && groups_rows(query_);
+  std::string all_cells;
   std::optional<std::size_t> place;
   const ReplacementsOf replacements_of = [&](const std::string& field) {
     const auto& all = period_.question().replacements;
     return all ? all->of({std::string(meter.key), query_.sources[source].topic, field})
                : std::span<const meter::Replacement>();
   };
-  return count_meter(
-      query_, source, meter.cells, directory_, replacements_of,
-      [&](std::string_view cells, std::span<const meter::Step> steps) {
-        if (const StoredRow row{source, {0, 0, meter.key, cells}};
-            is_first && has_counter_reading(query_.sources[source], row)) {
-          cells = at_own_time_if_idle(row, steps, period_.question().to.value_or(INT64_MAX), first_cells);
-          is_first = false;
-        }
-        ++made.events;
-        made.steps_in_doubt += static_cast<std::uint64_t>(std::ranges::count_if(steps, &meter::Step::in_doubt));
-        if (const StoredRow row{source, {0, 0, meter.key, cells}}; made.partials) {
-          if (!place || made.events == 1) place = made.partials->place_of(meter.key);  // A drain ends it.
-          made.partials->add(*place, row.time(), numbers.in(row, steps));
-        } else {
-          made.runs.add(source, {0, 0, meter.key, with_step_cells(cells, steps, all_cells)});
-        }
-        return after_row();
-      });
+  return count_meter(query_, source, meter.cells, directory_, replacements_of,
+                     [&](std::string_view cells, std::span<const meter::Step> steps) {
+                       ++made.events;
+                       made.steps_in_doubt +=
+                           static_cast<std::uint64_t>(std::ranges::count_if(steps, &meter::Step::in_doubt));
+                       if (const StoredRow row{source, {0, 0, meter.key, cells}}; made.partials) {
+                         if (!place || made.events == 1)
+                           place = made.partials->place_of(meter.key);  // A drain ends it.
+                         made.partials->add(*place, row.time(), numbers.in(row, steps));
+                       } else {
+                         all_cells = cells;
+                         for (const meter::Step& step : steps) add_step_cells(all_cells, step);
+                         made.runs.add(source, {0, 0, meter.key, all_cells});
+                       }
+                       return after_row();
+                     });
 }
 
 // Small meters go to other threads. The rows of a large one cannot wait there, so this thread counts it.

@@ -102,7 +102,7 @@ def test_a_reading_at_midnight_closes_the_month_before_it(shift):
         f'SELECT strftime(\'%m\', event_time) AS month, sum(consumption(energy_wh)) / 1000 AS kwh FROM "{topic}" GROUP BY 1',
         *AMSTERDAM,
     )
-    assert {row['month']: row['kwh'] for row in rows if row['kwh'] or not shift} == {'01': 900, '02': 700}
+    assert {row['month']: row['kwh'] for row in rows if row['kwh']} == {'01': 900, '02': 700}
     assert '--shift: expected' in run(table(range(9)), '--shift', '15', code=2).stderr
 
 

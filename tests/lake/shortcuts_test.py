@@ -130,14 +130,14 @@ class Shortcuts(LakeTest):
 
     def test_a_meter_need_not_fit_into_memory(self):
         """A stray reading is taken back after more zeros than wait in memory. A bill precedes the counter, whose
-        first reading closes no month, and so counts in January."""
+        first reading closes December."""
         values = [*range(1_000, 11_000), 10**9, *[0] * 70_000, *range(11_000, 21_000)]
         records = [{'timestamp': START + n * 60_000, 'value': f'{{"energy_wh":{wh}}}'} for n, wh in enumerate(values)]
         records += [{'timestamp': START - days * DAY, 'value': '{"used_wh":300}'} for days in (31, 61)]
         random.Random(1).shuffle(records)
         self.fill('energy', [{**record, 'key': 'ams/main'} for record in records])
         monthly = "SELECT strftime('%m', event_time), count(*), total(consumption(energy_wh){}) FROM energy GROUP BY 1"
-        expected = [('01', 44_641, 9_999), ('02', 40_320, 4_960), ('03', 5_040, 5_040), ('11', 1, 300), ('12', 1, 300)]
+        expected = [('01', 44_640, 9_999), ('02', 40_320, 4_960), ('03', 5_040, 5_040), ('11', 1, 300), ('12', 2, 300)]
         for memory in ('8MiB', '256MiB'):
             self.assertEqual(self.rows_of(monthly.format(''), '--memory', memory, way='fold'), expected)
             self.assertEqual(self.rows_of(monthly.format(' + 0'), '--memory', memory, way='general'), expected)
