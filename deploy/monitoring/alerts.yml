@@ -68,7 +68,7 @@ groups:
         annotations:
           summary: "An open transaction has blocked read_committed consumers on {{ $labels.instance }} for 20 minutes"
           cause: "Its coordinator cannot reach the partition, or no longer knows the transaction."
-          remedy: "The broker's /readyz names it. Abort it as docs/operate/transactions.md describes."
+          remedy: "The broker's /readyz names it. Abort it as docs/use/kafka-tools.md describes."
 
       - alert: EdgelogUnderReplicated
         expr: sum by (instance) (kafka_topic_partition_under_replicated_partition) > 0

@@ -1,4 +1,4 @@
-"""An open cluster is secured by the steps of docs/install/from-source.md, one broker at a time, while a site's agent and
+"""An open cluster is secured by the steps of docs/operate/security.md, one broker at a time, while a site's agent and
 librdkafka's producer write. Then its certificate is replaced without a restart. Every event must be there once."""
 
 import shutil

@@ -191,7 +191,7 @@ def telegraf(*plugins):
 
 
 def telegraf_consumer():
-    """The Telegraf that docs/use/telegraf.md needs."""
+    """The Telegraf that docs/use/other-tools.md needs."""
     return telegraf('inputs.kafka_consumer', 'outputs.file', 'parsers.json', 'serializers.influx')
 
 

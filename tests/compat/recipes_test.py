@@ -24,7 +24,6 @@ pytestmark = pytest.mark.full
 
 PORT, REGISTRY, UI = 28_400, 'http://127.0.0.1:8081', 'http://127.0.0.1:9000'
 SECONDS = 600
-PAGES = {'MirrorMaker 2': 'mirrormaker.md', 'Telegraf': 'telegraf.md', 'Karapace': 'schema-registry.md', 'Kafdrop': 'kafka-ui.md'}
 
 
 def http(url, body=None, accept='application/json'):
@@ -46,7 +45,9 @@ def record_schema(*fields):
 
 
 def page(tool):
-    return (harness.ROOT / 'docs/use' / PAGES[tool]).read_text()
+    if tool == 'MirrorMaker 2':
+        return (harness.ROOT / 'docs/use/mirrormaker.md').read_text()
+    return (harness.ROOT / 'docs/use/other-tools.md').read_text().split(f'\n## {tool}\n')[1].split('\n## ')[0]
 
 
 def required(download):

@@ -158,7 +158,7 @@ class Installation:
         hand_out(packages, (server, site))
         site.type(follow('sudo apt install --allow-downgrades ./edgelog-agent_*.deb'))
         self.traffic.check()
-        follow('remove every setting and flag that is new in 0.10')
+        follow('remove every setting and flag that the old version lacks')
         server.type('sudo sed -i /^connections/d /etc/edgelog/connect.toml')
         server.type(follow(f'sudo apt install --allow-downgrades {SERVER_PACKAGES}'))
         self.check(version_of(packages))

@@ -1,11 +1,11 @@
 """Installs the packages on bare Debians with systemd, by the commands of the manual. Exit code 77 without root.
 
 quick-start  docs/install/install.md, from packages to a site's first event; a cut link, a power cut, setup again, workers, purge,
-             the default lake, backups that give way, and the recovery from a dead disk by docs/operate/recovery.md
+             the default lake, backups that give way, and the recovery from a dead disk by docs/operate/restore.md
 hub          docs/install/install.md: a site that has begun with --listen gets Mosquitto, and the messages of Zigbee2MQTT
 backups      docs/operate/backup.md: the timer, a mail about a full disk, and an encrypted file on a new machine
 cluster      docs/install/cluster.md: a server with data grows to three; the first is lost and replaced
-upgrade      docs/install/from-source.md: an installation from source of the last release, with data and a backlog
+upgrade      docs/reference/installation.md: an installation from source of the last release, with data and a backlog
 arm64        the site's agent is the cross-compiled one, under qemu-user
 archive      docs/install/any-linux.md: the site's agent is the archive's; it is upgraded, moved, and replaced by the package
 bacnet       docs/connect/bacnet.md: from a thermostat on BACnet to the log, with edgelog-bacnet as a service
@@ -56,7 +56,7 @@ def quick_start_steps(page='install/install.md'):
 
 
 def recovery_steps():
-    return blocks('operate/recovery.md', 'Recover a lost server')
+    return blocks('operate/restore.md', 'Recover a lost server')
 
 
 def archive_commands():
@@ -546,7 +546,7 @@ def upgrade(base, packages, released):
             events.send(site, 1000)
         process = untouched.type('systemctl show -p MainPID edgelog-agent')
 
-        (_, on_server), (_, on_site), *_ = blocks('install/from-source.md', 'From an installation from source')
+        (_, on_server), (_, on_site), *_ = blocks('reference/installation.md', 'Switch from source to packages')
         server.type(on_server[0])
         upgraded.type(on_site[0])
         for system, service in ((server, 'broker'), (server, 'gateway'), (upgraded, 'agent')):
@@ -566,7 +566,7 @@ def upgrade(base, packages, released):
         send_and_check(read)
 
         server.type('sudo tee -a /etc/edgelog/broker.toml', printed[printed.index('listeners = ') :])
-        for _, commands in blocks('install/from-source.md', 'Secure a broker that is open'):
+        for _, commands in blocks('operate/security.md', 'Secure a broker that is open'):
             server.type('\n'.join(commands))
         server.refusal(read + ' --timeout 2s')
         send_and_check()

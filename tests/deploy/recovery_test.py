@@ -104,7 +104,8 @@ class Steps(harness.TestCase):
 
 class Page(harness.TestCase):
     def test_the_steps_fit_on_one_screen(self):
-        lines = (harness.ROOT / 'docs/operate/recovery.md').read_text().splitlines()
+        page = (harness.ROOT / 'docs/operate/restore.md').read_text()
+        lines = page.split('\n## Recover a lost server\n')[1].split('\n## ')[0].splitlines()
         self.assertLessEqual(sum(1 + len(line) // 120 for line in lines), 45)
 
 

@@ -94,15 +94,15 @@ class Troubleshooting(harness.TestCase):
 
 
 class Upgrade(harness.TestCase):
-    def test_the_page_has_the_steps_that_the_upgrade_test_follows(self):
-        """That test runs only with --full, so it would notice a reworded step late."""
-        source = ast.parse((harness.ROOT / 'tests/e2e/upgrade_test.py').read_text())
-        steps = [
-            node.args[0].value for node in ast.walk(source) if isinstance(node, ast.Call) and ast.unparse(node.func) == 'follow'
-        ]
-        self.assertIn('Upgrade the sites', steps)
+    def test_the_page_has_the_steps_that_the_upgrade_tests_follow(self):
+        """Those tests run only with --full, so they would notice a reworded step late."""
         page = (harness.ROOT / 'docs/install/upgrade.md').read_text()
-        self.assertEqual([step for step in steps if step not in page], [], 'change tests/e2e/upgrade_test.py with the page')
+        for test in 'tests/e2e/upgrade_test.py', 'tests/debian/last_release.py':
+            nodes = ast.walk(ast.parse((harness.ROOT / test).read_text()))
+            calls = [node for node in nodes if isinstance(node, ast.Call) and ast.unparse(node.func) == 'follow']
+            steps = [call.args[0].value for call in calls if isinstance(call.args[0], ast.Constant)]
+            self.assertIn('Run `sudo edgelog status`', steps)
+            self.assertEqual([step for step in steps if step not in page], [], f'change {test} with the page')
 
 
 class Checkout(harness.TestCase):
