@@ -2,7 +2,7 @@
 # The limits only end a check that hangs.
 # In ./run check their time also runs while they leave the processor to the other tests.
 set(PYTHON3 env python3)  # ./run puts that of the tests first in the PATH.
-foreach(check layers bans format sizes mutants)
+foreach(check layers bans format sizes mutants docs)
   edgelog_script(lint.${check} LABEL lint TIMEOUT 900 COMMAND ${PYTHON3} tools/check_${check}.py)
   edgelog_script(lint.${check}.self_test LABEL lint COMMAND ${PYTHON3} tools/check_${check}.py --self-test)
 endforeach()
