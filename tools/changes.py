@@ -8,7 +8,7 @@ from pathlib import Path
 import includes
 
 # CI lints what has changed since this commit, and the gate reads every file. Move it forward after a large change.
-LINTED = '42849d126f8a8fcd97f16068f7d21313adfedd04'
+LINTED = 'c791c3a842b9a08aa6c49f345d7cf78853b37d92'
 # The files of this commit have no bound on the complexity of their functions, also after they have moved.
 DENSE = '77fea16d137556b1f8b23ca21f745389878a08dd'
 
