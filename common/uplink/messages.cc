@@ -1,5 +1,7 @@
 #include "common/uplink/messages.h"
 
+#include "common/uplink/text_look.h"
+
 namespace edgelog::uplink {
 namespace {
 
@@ -25,7 +27,10 @@ bool decode_message(Bytes in, M& message) {
 Buffer encode(const LookRequest& m) { return encode_message(m); }
 Buffer encode(const Answers& m) { return encode_message(m); }
 Buffer encode(const Heartbeat& m) { return encode_message(m); }
-bool decode(Bytes in, LookRequest& m) { return decode_message(in, m); }
+bool decode(Bytes in, LookRequest& m) {
+  return decode_message(in, m) ||
+         (!in.empty() && in.back() == text_look_tag && decode_message(in.first(in.size() - 1), m));
+}
 bool decode(Bytes in, Answers& m) { return decode_message(in, m); }
 bool decode(Bytes in, Heartbeat& m) { return decode_message(in, m); }
 

@@ -228,6 +228,7 @@ void StatusBoard::show_orders(const std::string& trouble, const std::string& ign
 void StatusBoard::refresh_readiness(const std::vector<StreamStatus>& streams) {
   ready_.report("uplink", uplink_.trouble());
   ready_.report("link", driver_.link_problem());
+  ready_.report("gateway", driver_.gateway_problem());
   const std::string packets = uplink_.packet_note();
   ready_.note("link", packets.empty() ? std::vector<std::string>{} : std::vector{packets});
   const std::string crowding = driver_.streams_note();

@@ -141,6 +141,8 @@ class Driver {
   }
   // A sentence if the site makes more than its link carries; else empty.
   const std::string& link_problem() const { return shortfall_.problem(); }
+  // A sentence if a stream waits for a newer gateway; else empty.
+  std::string gateway_problem() const;
   std::uint64_t bytes_published() const { return bytes_published_; }
 
  private:
@@ -233,6 +235,7 @@ class Driver {
   std::optional<CommitWork> failed_;                       // payloads of a transaction that will be handed out again
   bool under_way_ = false;
   std::optional<uplink::OriginForm> origin_form_;  // see CommitWork
+  bool has_refused_look_ = false;
   std::vector<Waiting> waiting_, waiting_under_way_;
   std::map<std::string, Inlet*, std::less<>> inputs_;
   std::map<std::string, StreamId, std::less<>> streams_;

@@ -5,6 +5,7 @@
 #include "common/base/log.h"
 #include "common/record/batch.h"
 #include "common/uplink/names.h"
+#include "common/uplink/text_look.h"
 #include "edge-agent/agent/driver.h"
 #include "edge-agent/agent/fence.h"
 
@@ -76,7 +77,19 @@ void Driver::perform(const PublishFence& effect) {
 }
 
 void Driver::perform(const PublishLook& effect) {
-  queue_.add({effect.publish, effect.topic, std::nullopt, uplink::encode(effect.request)});
+  Buffer request = uplink::encode(effect.request);
+  if (!effect.request.check_only && ports_.log.usage().has_written_text) {
+    request.push_back(uplink::text_look_tag);
+    if (origin_form_ == uplink::OriginForm::binary && !std::exchange(has_refused_look_, true))
+      LOG(warning, "{}", gateway_problem());
+  }
+  queue_.add({effect.publish, effect.topic, std::nullopt, std::move(request)});
+}
+
+std::string Driver::gateway_problem() const {
+  if (!has_refused_look_) return {};
+  return "a stream waits, because its gateway is older than 0.11 and cannot find the batches that this site has sent "
+         "to a newer one, so events would be stored twice; upgrade all gateways";
 }
 
 void Driver::restore_dangers(const InputRows& rows) {
@@ -254,6 +267,7 @@ bool Driver::question_answered(const uplink::SiteList& list) {
     if (deletion.at <= list.gateway_time) deletions[deletion.topic] = deletion.at;
   core_.topics_deleted(deletions);
   origin_form_ = list.origin_form;
+  if (origin_form_ == uplink::OriginForm::text) has_refused_look_ = false;
   if (list.assembled) queue_.listed(*list.assembled);
   return true;
 }

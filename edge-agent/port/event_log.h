@@ -50,6 +50,7 @@ struct LogUsage {
   std::int64_t disk_bytes_max = INT64_MAX;  // what the disk allows `log_bytes`
   std::int64_t reserve_bytes = 0;
   std::int64_t copies_bytes = 0;  // of acknowledged batches; they give way, so the limits count them as free
+  bool has_written_text = false;  // Some batch of this site may have edgelog.origin as text.
 };
 
 class EventLog {

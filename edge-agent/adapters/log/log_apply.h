@@ -23,6 +23,7 @@ class LogApply {
   // One SQLite transaction. On failure everything of it is undone; done.work stays as it was given.
   Status apply(const CommitWork& work, CommitDone& done);
   CopyStore& copies() { return copies_; }
+  bool has_written_text() const { return origin_form_.has_written_text(); }
 
  private:
   // Events as the transaction sees them: of the table, or of this very transaction and not yet written.

@@ -64,7 +64,7 @@ struct SqliteLog::State {
   std::int64_t reserve_bytes = 0;     // constant once the thread runs
   std::optional<DamageMark> unnamed;  // the former log was damaged, and no gap says so yet
   std::atomic<std::int64_t> bytes{0}, copies_bytes{0}, disk_free{-1}, disk_bytes_max{INT64_MAX};
-  std::atomic<bool> short_of_space{false}, takes_alarms{false}, tending{false};
+  std::atomic<bool> short_of_space{false}, takes_alarms{false}, has_written_text{false}, tending{false};
   ShrinkSchedule shrinking;
   std::optional<std::int64_t> wipe_from;  // the next page, while free pages are being erased
   std::thread thread;
@@ -116,6 +116,7 @@ void SqliteLog::State::limit_copies(std::int64_t free) {
 void SqliteLog::State::measure() {
   const LogStore::Space space = store->space();
   bytes.store(space.bytes, std::memory_order_relaxed);
+  has_written_text.store(writer->has_written_text());
   std::int64_t free = free_bytes(store->options().path);
   disk_free.store(free, std::memory_order_relaxed);
   if (free >= 0) free += writer->copies().bytes();
@@ -340,7 +341,7 @@ LogUsage SqliteLog::usage() const {
   return {state_->bytes.load(std::memory_order_relaxed),          state_->disk_free.load(std::memory_order_relaxed),
           state_->short_of_space.load(std::memory_order_relaxed), state_->takes_alarms.load(std::memory_order_relaxed),
           state_->disk_bytes_max.load(std::memory_order_relaxed), state_->reserve_bytes,
-          state_->copies_bytes.load(std::memory_order_relaxed)};
+          state_->copies_bytes.load(std::memory_order_relaxed),   state_->has_written_text.load()};
 }
 
 void SqliteLog::tend() {

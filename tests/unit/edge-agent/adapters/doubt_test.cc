@@ -86,6 +86,44 @@ TEST(Driver, AnEventInDoubtBecomesAWholeDeadLetterBetweenOthers) {
   EXPECT_EQ(b.log->store->read_all()->events.back().index, EventIndex{3});
 }
 
+// As version 0.10 does.
+bool is_read_by_old_gateway(Bytes payload) {
+  uplink::LookRequest look;
+  wire::Decoder decoder(payload, 0, false);
+  uplink::LookRequest::describe(decoder, look);
+  return decoder.ok() && decoder.left() == 0;
+}
+
+TEST(Driver, OnceItHasWrittenTextNoOlderGatewayAnswersItsLooks) {
+  for (const uplink::OriginForm first : {uplink::OriginForm::binary, uplink::OriginForm::text}) {
+    Bench b("plain-json");
+    const auto connect = [&](uplink::OriginForm form) {
+      b.driver->connected();
+      ASSERT_TRUE(b.driver->question_answered({.origin_form = form}));
+      b.list_topics({"doors"});
+    };
+    connect(first);
+    b.deliver("events/doors/cellar", "{}");
+    b.settle();
+    b.uplink.sent.clear();
+    b.handed = b.uplink.tickets;
+    b.advance(seconds(10 * 86'400));
+    b.log->writer = std::move(*LogApply::create(*b.log->store));
+    b.open("plain-json", {.agent = "edge-1"}, true, 43);
+    connect(uplink::OriginForm::binary);
+    b.settle(milliseconds(10));
+    ASSERT_EQ(b.answer_all(), 1) << "the fence";
+
+    const Buffer request = b.uplink.sent.back().payload;
+    uplink::LookRequest look;
+    ASSERT_TRUE(uplink::decode(request, look));
+    EXPECT_EQ(is_read_by_old_gateway(request), first == uplink::OriginForm::binary);
+    EXPECT_EQ(b.driver->gateway_problem().empty(), first == uplink::OriginForm::binary);
+    connect(uplink::OriginForm::text);
+    EXPECT_EQ(b.driver->gateway_problem(), "");
+  }
+}
+
 TEST(Driver, AFullStreamTakesTheBeginningAndTheEndOfAnAlarm) {
   Config config;
   config.defaults.bytes_max = 1000;

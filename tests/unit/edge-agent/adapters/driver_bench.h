@@ -45,7 +45,9 @@ class DirectLog : public EventLog {
   void read_batch(StreamId stream, EventIndex first, std::function<void(Result<Buffer>)> done) override {
     jobs.push_back([this, stream, first, done = std::move(done)] { done(store->read_batch(stream, first)); });
   }
-  LogUsage usage() const override { return {store->bytes(), 1 << 30}; }
+  LogUsage usage() const override {
+    return {.log_bytes = store->bytes(), .disk_free_bytes = 1 << 30, .has_written_text = writer->has_written_text()};
+  }
   bool run_one() {
     if (jobs.empty()) return false;
     auto job = std::move(jobs.front());
