@@ -117,9 +117,10 @@ Status PastChanges::take_entry(Engine& engine, UndoneList::Change& change) {
     take_period(engine, change);
     return Ok{};
   }
-  needs_restart_ |= (uses_previous_ && change.topic == query_.to) || change.topic == ops::tables_topic_of(query_.name);
+  needs_restart_ |= uses_previous_ && change.topic == query_.to;
   // Nothing tells which results have joined a table's row.
-  if (std::ranges::count(query_.tables, change.topic, &TableSpec::topic) > 0) {
+  if (std::ranges::count(query_.tables, change.topic, &TableSpec::topic) > 0 ||
+      change.topic == ops::tables_topic_of(query_.name)) {
     needs_restart_ = true;
     note_stale(until_now(0));
   }

@@ -210,9 +210,10 @@ class Versions(live.TestCase):
         eventually(lambda: self.stage.flush() or self.stored_tenants(), ['Alder', 'Birch', 'Cedar', 'Hazel'])
         self.use('rio/1', DAYS[1] + HOUR)
         eventually(self.found.sums, self.wanted | bills(('Birch', 1, 2)))
+        said = self.edgelog('erase', 'edgelog.tables.bills', '--where', 'row.tenant=Birch', '--yes')
+        self.assertEqual(self.stored_tenants(), ['Alder', 'Cedar', 'Hazel'])
+        self.assertIn('Results of the query bills', said)
         self.edgelog('erase', 'rooms', '--where', 'tenant=Alder', '--yes')
-        self.assertEqual(self.stored_tenants(), ['Birch', 'Cedar', 'Hazel'])
-        self.edgelog('erase', 'edgelog.tables.bills', '--where', 'row.tenant=Birch', '--yes')
         self.assertEqual(self.stored_tenants(), ['Cedar', 'Hazel'])
 
     def test_an_sqlite_table_gets_back_its_twin_rows_and_its_exact_values(self):
