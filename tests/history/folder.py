@@ -25,12 +25,13 @@ SINCE = 'start = "$since"\n'  # for a query that comes when the log may have los
 # Each result has the columns key, label and total, so that one reader serves all.
 QUERY_FILES = {
     'bills': f'''sql = """
-SELECT t.tenant AS key, '' AS label, sum(e.used * p.cents) AS total
-FROM energy e JOIN tenants t ON t.key = e.key JOIN prices p ON p.key = e.site GROUP BY t.tenant"""
+SELECT t.tenant AS key, '' AS label, sum(e.used * coalesce(p.cents, 0)) AS total
+FROM energy e JOIN tenants t ON t.key = e.key LEFT JOIN prices p ON p.key = e.site GROUP BY t.tenant"""
 {JOINED}{SHORT}''',
     'daily': f'''sql = """
-SELECT e.key, coalesce(t.tenant, 'nobody') AS label, sum(e.used * p.cents + $fee) AS total, sum(e.used) AS used
-FROM energy e LEFT JOIN tenants t ON t.key = e.key JOIN prices p ON p.key = e.site GROUP BY 1, 2"""
+SELECT e.key, coalesce(t.tenant, 'nobody') AS label, sum(e.used * coalesce(p.cents, 0) + $fee) AS total,
+  sum(e.used) AS used
+FROM energy e LEFT JOIN tenants t ON t.key = e.key LEFT JOIN prices p ON p.key = e.site GROUP BY 1, 2"""
 {JOINED}{DAYS}''',
     'monthly': f"""sql = "SELECT key, '' AS label, sum(used) AS total FROM daily GROUP BY key"
 from.daily = {{ used = "integer" }}
@@ -54,6 +55,11 @@ DIVIDING_QUERY = f"""sql = "SELECT key, sum(used) / count(*) AS total FROM energ
 from.energy = {{ used = "integer" }}
 to = "mean"
 {DAYS}"""
+ZONELESS_QUERY = """sql = "SELECT 'all' AS key, sum(used) AS total FROM energy"
+from.energy = { used = "integer" }
+to = "fleet"
+window = "1d"
+"""
 
 
 def mapping(*formats):

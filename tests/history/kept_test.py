@@ -120,6 +120,40 @@ def test_killed_erasures_are_finished_and_raise_no_alarm():
     )
 
 
+@pytest.mark.full
+def test_a_tariff_a_building_and_a_tenant_leave_and_outlast_a_restore():
+    passes(
+        step('read_meters', meters=('ams/flat-2', 'ams/flat-2/kitchen', 'ams/flat-20', 'nyc/flat-2'), when='3d 00:30'),
+        step('enter', site='nyc', cards=(4711, 4712), when='3d 00:30'),
+        step('change_price', site='ams', cents=70),
+        step('back_up'),
+        step('erase_former_price', which=0, kill='streams'),
+        step('building_leaves', site='nyc', kill='log'),
+        step('read_meters', meters=('ams/flat-2', 'ams/flat-20'), when='2d 00:30'),
+        step('erase_former_tenant', tenant='Alder', kill='command'),
+        step('restore'),
+    )
+
+
+@pytest.mark.full
+def test_a_sink_reports_what_it_has_missed_and_the_lake_keeps_events_and_results():
+    passes(
+        step('rename_query', topic='bills'),  # It has no results yet.
+        step('import_file', meter='ams/flat-2', times=('3d 00:00', '35d 00:30'), kill='command'),
+        step('send_unknown_format', meter='nyc/flat-2', card=4711, when='2d 00:30'),
+        step('replay_with_wrong_mapping_first', kill='command'),
+        step('apply_wrong_folder', mistake='no zone'),
+        step('sink_misses_events', when='3d 00:30', kill='sinks'),
+        step('change_tenant', meter='ams/flat-2', tenant='Cedar'),
+        step('rename_query', topic='daily'),
+        step('backdate_tenant', meter=None, days=(35, 1), kill=None),
+        step('expire_results', topic='bills'),
+        step('read_meters', meters=('ams/flat-2', 'nyc/flat-2'), when='3d 00:30'),
+        step('read_meters', meters=('ams/flat-20',), when='36d 00:30'),
+        step('erase_until_date', meter='ams/flat-20', days=35, kill='command'),
+    )
+
+
 def test_fixed_seeds():
     harness.scenario('tests.history.run', '--seeds', '1..2', '--jobs', 2, '--acts', 12, '--shrink', 0)
 

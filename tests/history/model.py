@@ -65,15 +65,20 @@ class Table:
         self.versions.append((now_ms, rows))
 
     def backdate(self, key, from_ms, to_ms):
-        """Gives the period today's rows for this key, for good."""
+        """Gives the period today's rows for this key, or all of them, for good."""
         self.backdated.append((key, from_ms, to_ms, self.at(FOREVER)))
+
+    def erase(self, erased):
+        """No version has had these rows, each a key and a value. The operator then recomputes the past."""
+        for past in (self.versions, self.backdated):
+            past[:] = [(*when, dict(rows.items() - erased)) for *when, rows in past]
 
     def at(self, time_ms):
         """The rows just before that time."""
         rows = next(rows for since_ms, rows in reversed(self.versions) if since_ms < time_ms)
         for key, from_ms, to_ms, newer in self.backdated:
             if from_ms < time_ms <= to_ms:
-                sources = {each: newer if is_within(each, key) else rows for each in rows | newer}
+                sources = {each: newer if not key or is_within(each, key) else rows for each in rows | newer}
                 rows = {each: source[each] for each, source in sources.items() if each in source}
         return rows
 
@@ -125,7 +130,7 @@ class Query:
 
 
 def cost(event, prices, _folder):
-    return event.fields['used'] * prices[event.site]
+    return event.fields['used'] * prices.get(event.site, 0)
 
 
 def cost_with_fee(event, prices, folder):
@@ -177,6 +182,7 @@ class Model:
     letters: list = field(default_factory=list)  # events that a mapping has refused; they count once they are replayed
     erasures: list = field(default_factory=list)  # each with the time of its request, and the events that it has left
     alarms: set = field(default_factory=set)  # the doors that a live event has opened without a badge
+    missed: set = field(default_factory=set)  # by n, the events that the log has deleted before their sink read them
     retention_days: int = 7
 
     @property
@@ -224,6 +230,10 @@ class Model:
         if topic in QUERIES:
             return self.results(QUERIES[topic], now_ms)
         return [(e.key, e.time_ms, e.n, e.fields.get('used')) for e in self.events if e.topic == topic]
+
+    def lacks_in_sink(self, topic, row):
+        """The sink reports these as a loss. All other readers have them from the lake."""
+        return topic not in QUERIES and row[2] in self.missed
 
     def least_rows(self, topic, now_ms):
         """A result may lack a later event that has an erased value, if its window had ended and lies within the erased period."""

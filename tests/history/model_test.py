@@ -8,7 +8,7 @@ import pytest
 
 from tests.history.acts import ACTS
 from tests.history.folder import first_model
-from tests.history.model import FOREVER, Erasure, Event, amsterdam_day, amsterdam_month, ms
+from tests.history.model import FOREVER, Erasure, Event, Table, amsterdam_day, amsterdam_month, ms
 from tests.history.play import drawn, step
 from tests.history.readers import difference, nearest_rows
 from tests.history.run import ENOUGH_STEPS, gaps
@@ -33,6 +33,27 @@ def test_a_late_reading_is_billed_to_the_tenant_of_its_time_at_the_price_of_its_
     model.events += [reading('ams/flat-2', 11_999, 1), reading('ams/flat-2', 12_000, 2)]
     assert sorted(model.rows('bills', 14_000)) == [('Alder', 10_000, '', 220), ('Cedar', 12_000, '', 100)]
     assert model.rows('bills', 13_999) == [('Alder', 10_000, '', 220)]
+
+
+def test_an_erased_row_leaves_each_version_and_a_row_that_returns_counts_from_then():
+    model = first_model()
+    model.events += [reading('ams/flat-2', 10_000), reading('nyc/flat-2', 10_000), reading('ams/flat-2', 20_000)]
+    model.prices.change(13_000, {'ams': 50, 'nyc': 30})
+    model.prices.erase({('ams', 20)})
+    model.prices.change(15_000, {'ams': 20})
+    assert sorted(model.rows('bills', FOREVER)) == [
+        ('Alder', 10_000, '', 0),
+        ('Alder', 20_000, '', 20),
+        ('Birch', 10_000, '', 30),
+    ]
+
+
+def test_backdating_takes_a_key_with_those_below_it_or_the_whole_table():
+    for key, rows in (('ams', {'ams/1': 'Cedar', 'nyc/1': 'Birch'}), (None, {'ams/1': 'Cedar'})):
+        table = Table({'ams/1': 'Alder', 'nyc/1': 'Birch'})
+        table.change(30, {'ams/1': 'Cedar'})
+        table.backdate(key, 10, 20)
+        assert (table.at(20), table.at(10)['ams/1'], table.at(21)['ams/1']) == (rows, 'Alder', 'Alder')
 
 
 def test_days_and_months_follow_the_clocks():

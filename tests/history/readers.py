@@ -161,7 +161,8 @@ def nearest_rows(model, topic, found, time_ms):
 
 def difference_in_reader(world, reader, topic):
     found = reader.read(world, topic)
-    return difference(found, nearest_rows(world.model, topic, set(found), now_ms()))
+    rows = nearest_rows(world.model, topic, set(found), now_ms())
+    return difference(found, [row for row in rows if not (reader.read is sink_tables and world.model.lacks_in_sink(topic, row))])
 
 
 def comparisons(world):

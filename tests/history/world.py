@@ -114,6 +114,7 @@ class World(Installation):
         self.programs, self.sites, self.down, self.expired = {}, {}, set(), set()
         self.commands, self.sent, self.serial, self.times = Counter(), Counter(), 0, []
         self.backup, self.imports, self.delivered = None, {}, 0
+        self.expired_windows = set()  # the topic and the start of each whose results have expired
         self.agents, self.listed_sites = {}, list(FIRST_SITES)  # `sites` has the agents that run.
 
     def install(self):

@@ -10,7 +10,7 @@ from collections.abc import Callable
 from dataclasses import dataclass
 from datetime import UTC, datetime, time, timedelta
 
-from tests.history.model import ZONES, ms
+from tests.history.model import QUERIES, ZONES, ms
 from tests.history.readers import settle
 from tests.history.world import now_ms
 
@@ -79,6 +79,14 @@ def period_words(from_ms, to_ms):
 
 def site_of(key):
     return key.partition('/')[0]
+
+
+def require_retractable(world, events):
+    """For events that are to go. A result that has expired from its topic cannot be retracted."""
+    windows = {
+        (topic, query.window(event)[0]) for topic, query in QUERIES.items() for event in events if event.topic == query.topic
+    }
+    require(not windows & world.expired_windows)
 
 
 def ready_for_command(world):

@@ -6,7 +6,7 @@ from dataclasses import replace
 
 from procs import write_text
 
-from tests.history.acts.common import CARDS, MISHAPS, REQUESTS, act, interrupt, moment, require, site_of
+from tests.history.acts.common import CARDS, MISHAPS, REQUESTS, act, interrupt, moment, require, require_retractable, site_of
 from tests.history.acts.sites import enter
 from tests.history.folder import METERS
 from tests.history.model import FIRST_SITES, Erasure, ms
@@ -29,6 +29,7 @@ def erase_words(world, erasure, *period):
 def named_by(world, erasure):
     named = [event for event in world.model.events if erasure.names(event)]
     require(any('gateway' not in world.down or event.n <= world.delivered for event in named))  # or it may be refused
+    require_retractable(world, named)
     return named
 
 
@@ -86,11 +87,11 @@ def erase_period(world, meter, days, kill):
     erase(world, Erasure(('energy',), 'key', (meter,), ms(start), ms(end)), *period, kill=kill)
 
 
-@act(weight=1.5, meter=METERS, days=(35, 2, 1))
-def erase_until_date(world, meter, days):
+@act(weight=1.5, meter=METERS, days=(35, 2, 1), kill=MISHAPS)
+def erase_until_date(world, meter, days, kill=None):
     """A date without a zone is the site's."""
     end = moment(world, site_of(meter), f'{days}d 00:00')
-    erase(world, Erasure(('energy',), 'key', (meter,), to_ms=ms(end)), '--to', end.date())
+    erase(world, Erasure(('energy',), 'key', (meter,), to_ms=ms(end)), '--to', end.date(), kill=kill)
 
 
 @act(weight=0.5, card=CARDS)

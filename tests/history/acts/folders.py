@@ -7,8 +7,9 @@ from procs import write_text
 from tests.history.acts.common import PAST, act, days_ago, require, site_of
 from tests.history.acts.sites import enter, read_meters
 from tests.history.acts.tables import recompute
-from tests.history.folder import DIVIDING_QUERY, METERS
+from tests.history.folder import DIVIDING_QUERY, JOINING, METERS, ZONELESS_QUERY
 from tests.history.model import FOREVER, ZONES, midnight_before, ms
+from tests.history.readers import settle
 from tests.history.world import expect, now_ms
 
 
@@ -115,7 +116,15 @@ def remove_query(world, topic):
 
 @act(weight=0.7, topic=('bills', 'daily', 'visits', 'unbadged'))
 def rename_query(world, topic):
-    require(topic in world.model.folder.queries)
+    """It is refused once it has results. Before that, the new query would not know the past of the lookup tables."""
+    model = world.model
+    require(topic in model.folder.queries)
+    if topic in JOINING and any(
+        rows != table.at(FOREVER) for table in (model.tenants, model.prices) for _, rows in table.versions
+    ):
+        require(model.rows(topic, now_ms()))
+        world.bring_all_up()
+        settle(world)
     apply(world, with_query(world, topic, f'{topic}-{len(world.model.folders)}'))
 
 
@@ -149,7 +158,7 @@ def plan_edit_of_select(world):
     expect(plan.code == 3 and 'edgelog recompute' in plan.text, 'plan says how past results can follow an edit', plan.text)
 
 
-@act(weight=0.7, mistake=('division', 'misplaced file', 'other team'))
+@act(weight=0.7, mistake=('division', 'no zone', 'misplaced file', 'other team'))
 def apply_wrong_folder(world, mistake):
     """Even with --yes, nothing changes: not the tenants, which the folder also edits, and no job."""
     world.bring_all_up()
@@ -158,6 +167,7 @@ def apply_wrong_folder(world, mistake):
         shutil.rmtree(path)
     file, text, reason = {
         'division': ('queries/mean.toml', DIVIDING_QUERY, 'drops the fraction'),
+        'no zone': ('queries/fleet.toml', ZONELESS_QUERY, 'zone'),
         'misplaced file': ('team/rules.toml', '', 'team/rules.toml'),
         'other team': ('topics.toml', '[freezers]\n', 'shares no job or topic'),
     }[mistake]

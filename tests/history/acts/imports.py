@@ -18,6 +18,7 @@ from tests.history.acts.common import (
     period_words,
     ready_for_command,
     require,
+    require_retractable,
     site_of,
     time_ms,
 )
@@ -33,8 +34,8 @@ def csv_file(world, events):
     return write_text(world.folder / f'import-{events[0].n}.csv', 'device,time,n,used,card\n' + ''.join(rows))
 
 
-@act(weight=3, meter=METERS, times=itertools.combinations(PAST, 2))
-def import_file(world, meter, times):
+@act(weight=3, meter=METERS, times=itertools.combinations(PAST, 2), kill=MISHAPS)
+def import_file(world, meter, times, kill=None):
     site, name = site_of(meter), f'import {world.serial}'
     events = [world.event('energy', meter, time_ms(world, site, when), name) for when in times]
     ready_for_command(world)
@@ -44,6 +45,7 @@ def import_file(world, meter, times):
         return
     preview = world.edgelog(*words, '--dry-run', '--json')
     expect(preview.rows()[-1]['events'] == len(events), "an import's preview counts its events", preview.text)
+    interrupt(world, words, kill, 'energy')
     world.performs(*words, '--yes')
     world.model.events += events
     world.imports[name] = words
@@ -68,6 +70,7 @@ def undo_import(world, which, kill):
     require(world.imports)
     name = list(world.imports)[which % len(world.imports)]
     events = [event for event in world.model.events if event.source == name]
+    require_retractable(world, events)
     ready_for_command(world)
     words = *world.imports.pop(name), '--undo'
     interrupt(world, words, kill, 'edgelog.undone')
@@ -109,6 +112,7 @@ def replace_undelivered_readings(world, meter):
 
 def replace_by(world, file, events, kill, after):
     replaced = world.model.replaced_by(events)
+    require_retractable(world, replaced)
     ready_for_command(world)
     words = 'import', file, '--site', events[0].site, '--topic', 'energy', '--replace'
     if any('card' in event.fields for event in replaced):
@@ -135,20 +139,21 @@ def replace_again(world, words, events):
         model.events = [event for event in model.events if event not in late]
 
 
-@act(weight=3)
-def replay_letters(world):
+@act(weight=3, kill=MISHAPS)
+def replay_letters(world, kill=None):
     require(world.model.letters)
     ready_for_command(world)
-    words = 'replay', '--mapping', write_text(world.folder / 'fixed.toml', folder.mapping(1, 2)), '--yes'
-    world.performs(*words)
+    words = 'replay', '--mapping', write_text(world.folder / 'fixed.toml', folder.mapping(1, 2))
+    interrupt(world, words, kill, 'energy')
+    world.performs(*words, '--yes')
     world.model.replay()
     until = datetime.now(UTC).isoformat(timespec='milliseconds')
-    world.repeat_after_restore(lambda world: world.performs(*words, '--to', until))
+    world.repeat_after_restore(lambda world: world.performs(*words, '--to', until, '--yes'))
 
 
-@act(weight=1.5)
-def replay_with_wrong_mapping_first(world):
+@act(weight=1.5, kill=MISHAPS)
+def replay_with_wrong_mapping_first(world, kill=None):
     require(world.model.letters)
     ready_for_command(world)
     world.performs('replay', '--mapping', write_text(world.folder / 'wrong.toml', folder.IGNORING_MAPPING), '--yes')
-    replay_letters(world)
+    replay_letters(world, kill)

@@ -5,8 +5,10 @@ import re
 from tests.history import folder
 from tests.history.acts.common import (
     act,
+    days_ago,
     require,
 )
+from tests.history.acts.tables import recompute_words
 from tests.history.readers import send_pulses, settle
 from tests.history.world import EVENT_TOPICS, SERVICES, Backup, now_ms
 
@@ -50,6 +52,9 @@ def expire_results(world, topic):
     world.bring_all_up()
     settle(world)
     expire(world, topic)
+    world.expired_windows |= {(topic, start_ms) for _, start_ms, *_ in world.model.rows(topic, now_ms())}
+    words = *recompute_words(world, topic, *days_ago(world, 100), now_ms()), '--yes'
+    world.refuses('results that have expired are not recomputed', *words, reason='could not be retracted')
 
 
 @act(weight=2, program=(*SERVICES, 'log'))

@@ -43,7 +43,7 @@ def backdate(world, table, key, period, kill=None):
     world.bring_all_up()
     settle(world)
     for topic, rows in differing.items():
-        words = *recompute_words(world, topic, *period), '--table', f'{table}={key}'
+        words = *recompute_words(world, topic, *period), '--table', f'{table}={key}' if key else table
         preview, count = world.edgelog(*words, '--dry-run'), len({row[:2] for row in rows})
         announced = re.search(r'would change (\d+) results?, add (\d+) and retract (\d+)', preview.text)
         unsure = set(after.rows(topic, time_ms := now_ms())) - set(after.least_rows(topic, time_ms))
@@ -60,8 +60,9 @@ def recompute(world, topic, period):
     world.performs(*recompute_words(world, topic, *period), '--yes')
 
 
-@act(weight=3, meter=METERS, days=itertools.combinations((40, 35, 3, 1), 2), kill=MISHAPS)
+@act(weight=3, meter=(*METERS, *METERS, *FIRST_SITES, None), days=itertools.combinations((40, 35, 3, 1), 2), kill=MISHAPS)
 def backdate_tenant(world, meter, days, kill):
+    """For one meter, a whole site, or the whole table."""
     backdate(world, 'tenants', meter, days_ago(world, *days), kill)
 
 
