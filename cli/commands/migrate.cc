@@ -8,6 +8,7 @@
 #include "cli/import/undo_rights.h"
 #include "cli/migrate/history.h"
 #include "cli/migrate/logins.h"
+#include "cli/migrate/moved_topics.h"
 #include "cli/migrate/settings.h"
 #include "common/config/kafka.h"
 #include "erase/run/logs.h"
@@ -94,6 +95,12 @@ Status report_erasures(Cluster& to, Lines& lines) {
 
 Status report_history(Call& call, Cluster& to, Lines& lines) {
   auto topics = TAKE(migrating::hand_over_history(call.cluster(), to, call.has("dry-run")));
+  const auto queries = TAKE(migrating::mark_moved_topics(call.cluster(), to, topics, call.has("dry-run")));
+  if (!queries.empty())
+    lines.push_back(
+        fmt::format("These queries give no result for windows that began before the move, since no lake "
+                    "carries their input over: {}.",
+                    joined(queries)));
   if (topics.empty()) return Ok{};
   lines.push_back(fmt::format(
       "The history of {} goes on once a lake has read the old cluster to its end, and has moved.", joined(topics)));

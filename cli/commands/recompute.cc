@@ -161,9 +161,9 @@ class RecomputeCommand {
     return Ok{};
   }
 
-  Status put(const std::string& topic, const std::string& key, const std::optional<std::string>& value) {
-    TableWriter writer(call_.cluster(), topic);
-    writer.put(key, value);
+  Status put_request(const std::optional<std::string>& value) {
+    TableWriter writer(call_.cluster(), undone_topic);
+    writer.put(recompute_key(name_), value);
     return writer.flush();
   }
 
@@ -218,15 +218,13 @@ class RecomputeCommand {
     }
   }
 
-  // Neither the request nor the answers, which show results, stay in the log.
   Result<RecomputeAnswer> ask(std::string_view purpose) {
     request_.id = std::max(request_.id + 1, io::wall_now().value());
     request_.expires_ms = request_.id + to_millis(wait_);
-    TRY(put(undone_topic, recompute_key(name_), encode(request_)));
+    TRY(put_request(encode(request_)));
     auto answers = await_answers(purpose);
-    if (!is_replaced_) TRY(put(undone_topic, recompute_key(name_), std::nullopt));
+    if (!is_replaced_) TRY(put_request(std::nullopt));
     TRY(answers);
-    for (const auto& [task, answer] : *answers) TRY(put(tables_topic_of(name_), task, std::nullopt));
     RecomputeAnswer all{.seal = answers->begin()->second.seal};
     for (auto& [task, answer] : *answers) {
       if (!answer.refusal.empty())

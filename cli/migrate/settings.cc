@@ -9,6 +9,7 @@
 #include "ops/adapters/terminal.h"
 #include "ops/kafka/compaction.h"
 #include "ops/kafka/follower.h"
+#include "ops/kafka/moves.h"
 #include "ops/kafka/places.h"
 #include "ops/kafka/recomputations.h"
 #include "ops/kafka/replays.h"
@@ -72,7 +73,7 @@ std::vector<std::string> topics_of_kind(const Cluster& cluster, const SettingKin
 bool is_bound_to_log(std::string_view topic, std::string_view key) {
   if (topic == lake::erasures_topic) return lake::is_reply_key(key);
   if (topic.starts_with(tables_topic_prefix)) return !key.contains(':');  // an answer to `edgelog recompute`
-  return topic == undone_topic && key.starts_with(erased_places_prefix);
+  return topic == undone_topic && (key.starts_with(erased_places_prefix) || key.starts_with(moved_prefix));
 }
 
 // `edgelog watch` then looks for an undone import by its header too, since a mirrored event has another producer.

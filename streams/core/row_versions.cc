@@ -7,6 +7,7 @@ namespace edgelog::streams {
 namespace {
 
 constexpr std::size_t version_overhead_bytes = 100;
+constexpr std::size_t dropped_at_once_max = 20'000;  // They are deleted in one transaction.
 
 // A version that only touches the period joins it if their counts are the same.
 bool is_left_alone(Range stay, Range period, bool has_same_count) {
@@ -107,7 +108,7 @@ Millis RowVersions::drop_until(Millis time) {
   for (auto version = versions_.begin(); version != versions_.end();) {
     const Millis until = version->second.until;
     if (until <= time) last = std::max(last, until);
-    version = until <= time ? erase(version) : std::next(version);
+    version = until <= time && unsaved_.size() < dropped_at_once_max ? erase(version) : std::next(version);
   }
   return last;
 }

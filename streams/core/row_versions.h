@@ -30,7 +30,8 @@ class RowVersions {
   // Throughout the period, the rows that begin with `prefix` are those of the present.
   void backdate(std::string_view prefix, Range period);
   void remove(const Key& key);
-  // Removes the versions that have ended by that time, and returns the last of their ends, or no_time.
+  // Removes the versions that have ended by that time, and returns the last of their ends, or no_time. Of very many,
+  // some are left for the next call after take_unsaved().
   Millis drop_until(Millis time);
 
   const std::map<Key, Stay>& all() const { return versions_; }

@@ -25,19 +25,33 @@ bool has_first_window(const Query& query, const Checkpoint& checkpoint) {
   return query.start != no_time || checkpoint.open != no_time;
 }
 
+}  // namespace
+
 // The topics whose log begins too late for a checkpoint; with `all`, each one that has lost any records.
-std::vector<std::string> short_topics(const std::vector<Place>& inputs, const std::vector<Checkpoint>& checkpoints,
-                                      const Positions& first, bool all) {
+std::vector<std::string> LakeStart::short_topics(const Checkpoints& checkpoints, const Positions& first,
+                                                 bool all) const {
   std::vector<std::string> topics;
   for (std::size_t i = 0; i < checkpoints.size(); ++i) {
-    const Place& place = inputs[i];
-    const bool is_short = first.at(place) > 0 && (checkpoints[i].from <= first.at(place) || all);
+    const Place& place = task_.inputs[i];
+    const bool has_lost = first.at(place) > 0 || undone_.moved_in_lake_until(place.topic) != no_time;
+    const bool is_short = has_lost && (checkpoints[i].from <= first.at(place) || all);
     if (is_short && std::ranges::count(topics, place.topic) == 0) topics.push_back(place.topic);
   }
   return topics;
 }
 
-}  // namespace
+// For a partition that has deleted nothing, and is needed from its start.
+LakeStart::Need LakeStart::need_after_move(const std::string& topic, const Checkpoint& checkpoint,
+                                           bool begins_there) const {
+  const Millis until = undone_.moved_in_lake_until(topic);
+  if (until == no_time) return Need::nothing;
+  if (begins_there && !has_first_window(query_, checkpoint)) return Need::first_window;
+  const Millis window =
+      std::max(checkpoint.open, query_.start == no_time ? no_time : query_.windows.first_containing(query_.start));
+  if (window == no_time) return Need::nothing;
+  if (window < until + device_lead_max) return begins_there ? Need::closed_windows : Need::open_windows;
+  return needed_from(query_, topic, window) < until + device_lead_max ? Need::margins : Need::nothing;
+}
 
 LakeStart::Need LakeStart::need_of(const Checkpoints& checkpoints, const Positions& first, bool has_offsets) const {
   Need need = Need::nothing;
@@ -45,13 +59,17 @@ LakeStart::Need LakeStart::need_of(const Checkpoints& checkpoints, const Positio
     const Checkpoint& checkpoint = checkpoints[i];
     const Place& place = task_.inputs[i];
     const std::int64_t start = first.at(place);
-    if (start == 0 || checkpoint.from > start) continue;
-    const bool begins_there = !has_offsets && !query_.start_latest && checkpoint.offset == start;
+    if (checkpoint.from > start) continue;
+    const bool begins_there = !has_offsets && !undone_.starts_latest() && checkpoint.offset == start;
+    if (start == 0) {
+      need = std::max(need, need_after_move(place.topic, checkpoint, begins_there));
+      continue;
+    }
     if (checkpoint.offset < start || (begins_there && has_first_window(query_, checkpoint)))
       return Need::closed_windows;
     if (margin_before(query_, place.topic) + query_.silence > day_ms) need = std::max(need, Need::margins);
     if (checkpoint.from < start) need = std::max(need, Need::open_windows);
-    if (begins_there) need = Need::first_window;
+    if (begins_there) need = std::max(need, Need::first_window);
   }
   return need;
 }
@@ -62,6 +80,8 @@ Millis LakeStart::running_window() const {
 
 // Windows that join several topics need them all.
 Status LakeStart::open_tables(const std::vector<std::string>& topics, Millis window) {
+  for (const std::string& topic : topics)
+    if (undone_.moved_in_lake_until(topic) != no_time) TRY(lake_.check_has_followed(topic));
   auto tables = TAKE(lake_.open(topics, window, Lake::Prefer::log));
   tables_ = std::move(tables);
   if (tables_ && !std::ranges::all_of(topics, [&](const std::string& topic) { return tables_->has(topic); }))
@@ -69,10 +89,33 @@ Status LakeStart::open_tables(const std::vector<std::string>& topics, Millis win
   return Ok{};
 }
 
-Status LakeStart::plan(Checkpoints& checkpoints, const Positions& first, bool has_offsets) {
+Status LakeStart::plan(Checkpoints& checkpoints, const Positions& first, bool has_offsets, Outbox& outbox) {
   const Need need = need_of(checkpoints, first, has_offsets);
-  if (need == Need::nothing) return Ok{};
-  const std::vector<std::string> topics = short_topics(task_.inputs, checkpoints, first, need >= Need::first_window);
+  if (need != Need::nothing) TRY(use_lake(checkpoints, first, has_offsets, need));
+  withhold_moved(checkpoints, has_offsets && need <= Need::margins, outbox);
+  return Ok{};
+}
+
+// A query that has run in the former cluster would replace its results from there by partial ones.
+void LakeStart::withhold_moved(Checkpoints& checkpoints, bool needs_no_lake, Outbox& outbox) const {
+  Millis until = no_time;
+  for (const auto& [topic, moved] : undone_.moves()) {
+    const bool is_whole = moved.is_in_lake && (needs_no_lake || (tables_ && tables_->has(topic)));
+    if (!is_whole && std::ranges::contains(moved.queries, query_.name)) until = std::max(until, moved.until_ms);
+  }
+  if (until == no_time || until <= query_.start) return;
+  const Range cut{query_.windows.first_containing(until - 1), query_.windows.first_from(until)};
+  if (cut.to <= std::max(oldest_open(checkpoints, query_.windows), checkpoints.front().partial)) return;
+  for (Checkpoint& checkpoint : checkpoints) {
+    checkpoint.open = std::max(checkpoint.open, cut.from);
+    checkpoint.partial = std::max(checkpoint.partial, cut.to);
+  }
+  outbox.doubts.push_back(
+      {cut, "", "a part of their records has stayed in the former cluster, so they get no further result"});
+}
+
+Status LakeStart::use_lake(Checkpoints& checkpoints, const Positions& first, bool has_offsets, Need need) {
+  const std::vector<std::string> topics = short_topics(checkpoints, first, need >= Need::first_window);
   first_open_ = oldest_open(checkpoints, query_.windows);
   if (first_open_ == no_time && need <= Need::open_windows)
     first_open_ = query_.windows.first_containing(std::ranges::min(checkpoints, {}, &Checkpoint::oldest).oldest);
@@ -94,9 +137,12 @@ Status LakeStart::plan(Checkpoints& checkpoints, const Positions& first, bool ha
 // Older records of the log are then late ones, and their corrections read the lake too.
 Status LakeStart::begin_with_whole_window(Checkpoints& checkpoints, const std::vector<std::string>& topics) {
   first_open_ = running_window();
+  Millis moved = 0;  // The windows that end later may have been open at the move.
+  for (const auto& [topic, each] : undone_.moves())
+    moved = std::max(moved, each.until_ms - 1 - query_.wait - query_.after);
   for (const std::string& topic : topics) {
     const auto since = TAKE(lake_.log_complete_from(topic));
-    first_open_ = std::min(first_open_, query_.windows.first_containing(since));
+    first_open_ = std::min(first_open_, query_.windows.first_containing(since > 0 ? since : moved));
   }
   for (Checkpoint& checkpoint : checkpoints) {
     checkpoint.origin = 0;

@@ -296,6 +296,10 @@ Status Publisher::send_to_tables_topic(std::string_view key, std::optional<std::
   return writer_->send(ops::tables_topic_of(query_.name), rdkafka::Outgoing{key, value, 0}, {});
 }
 
+Status Publisher::commit_tables_topic() {
+  return transactions_ ? transactions_->commit(offsets_group(query_), {}) : writer_->flush();
+}
+
 // The partitions of the results in which any producer has a transaction open. Dead letters are left to repeat: they are
 // rare, so one that hangs may belong to an earlier transaction, which nothing would compute again.
 Result<std::vector<Place>> Publisher::blocked_partitions() {

@@ -33,6 +33,8 @@ class Publisher {
   Result<bool> open_tables_topic();
   // Into that topic, with the next commit. No value deletes the key.
   Status send_to_tables_topic(std::string_view key, std::optional<std::string_view> value);
+  // Commits without checkpoints, so only such records may have been sent.
+  Status commit_tables_topic();
   Status commit(std::vector<Checkpoint> checkpoints);
   bool exactly_once() const { return transactions_.has_value(); }
   rd_kafka_t* client() const { return writer_->handle(); }

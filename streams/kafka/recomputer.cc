@@ -189,9 +189,11 @@ Result<Recomputer::Plan> Recomputer::plan_for(const ops::RecomputeRequest& reque
   return plan;
 }
 
+// An answer shows results. It is committed with its tombstone, so that no kill lets it outlast compaction.
 Status Recomputer::answer(const ops::RecomputeAnswer& answer) {
   has_answered_ = true;
-  return parts_.publisher.send_to_tables_topic(parts_.task.name(), encode(answer));
+  TRY(parts_.publisher.send_to_tables_topic(parts_.task.name(), encode(answer)));
+  return parts_.publisher.send_to_tables_topic(parts_.task.name(), std::nullopt);
 }
 
 Result<bool> Recomputer::follow() {

@@ -64,7 +64,7 @@ class Resumption {
     TRY(edits_.follow_predecessor(checkpoints_, first_));
     if (looks_back(query_)) TRY(rewind_for_margins());
     TRY(check_ends());
-    if (query_.windows && !select_.uses_previous()) TRY(lake.plan(checkpoints_, first_, !stored.empty()));
+    if (query_.windows && !select_.uses_previous()) TRY(lake.plan(checkpoints_, first_, !stored.empty(), outbox));
     TRY(fit_into_log(outbox, stop));
     for (Checkpoint& checkpoint : checkpoints_) checkpoint.split = query_.split;
     edits_.stamp(checkpoints_);
@@ -108,7 +108,7 @@ class Resumption {
   // Results without offsets mean that the offsets have expired.
   Status start_without_offsets(const std::atomic<bool>& stop) {
     if (newest_result_ == no_time || newest_result_ < query_.start)
-      return start_at(query_.start_latest ? end_of_time : query_.start);
+      return start_at(undone_.starts_latest() ? end_of_time : query_.start);
     const Millis next = query_.windows ? query_.windows.next(newest_result_) : newest_result_ + 1;
     const auto replaced = TAKE(edits_.has_replaced_inputs());
     if (!query_.windows || select_.uses_previous()) return start_in_new_topics(next, replaced);
@@ -240,14 +240,14 @@ class Resumption {
   // Views look back beyond the query's start, and a changed file may look back further than `from` reaches.
   Status rewind_for_margins() {
     Millis window = oldest_open(checkpoints_, query_.windows), ahead = 0;
-    if (window == no_time && !query_.start_latest && query_.start == no_time) return Ok{};
+    if (window == no_time && !undone_.starts_latest() && query_.start == no_time) return Ok{};
     if (window == no_time)
-      window =
-          query_.windows.first_containing(query_.start_latest ? io::wall_now().value() - query_.wait : query_.start);
+      window = query_.windows.first_containing(undone_.starts_latest() ? io::wall_now().value() - query_.wait
+                                                                       : query_.start);
     // Earlier windows count as closed, so that the task need not keep all that `last` has to read.
     const bool has_rows =
         std::ranges::any_of(checkpoints_, [](const Checkpoint& each) { return each.newest != no_time; });
-    if (query_.start_latest && !has_rows)
+    if (undone_.starts_latest() && !has_rows)
       for (Checkpoint& checkpoint : checkpoints_) checkpoint.open = std::max(checkpoint.open, window);
     for (const Checkpoint& checkpoint : checkpoints_) ahead = std::max(ahead, checkpoint.ahead);
     const auto offsets = TAKE(offsets_needed(reader_, query_, task_.inputs, window, ahead));

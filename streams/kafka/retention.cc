@@ -25,6 +25,12 @@ Result<std::string> too_short_retention(KafkaReader& reader, const Assignment& t
   return std::string();
 }
 
+void Retention::note_deleted(const std::string& topic, Millis until) {
+  expiry_.complete_from = std::max(expiry_.complete_from, needs_nothing_before(task_.query, topic, until));
+  Millis& deleted_until = expiry_.deleted_until.try_emplace(topic, no_time).first->second;
+  deleted_until = std::max(deleted_until, until);
+}
+
 Result<Millis> Retention::complete_from(const Engine& engine, Duration age_max) {
   if (reader_ && io::boottime_now() - checked_ < age_max) return expiry_.complete_from;
   if (!reader_) {
@@ -43,11 +49,11 @@ Result<Millis> Retention::complete_from(const Engine& engine, Duration age_max) 
         margin_before(task_.query, place.topic) + task_.query.silence > 0 ? 0 : checkpoint.origin;
     if (start <= first_used || std::exchange(log_starts_[place], start) == start) continue;
     const auto newest = TAKE(newest_deleted(*reader_, task_, place, start, checkpoint));
-    expiry_.complete_from = std::max(expiry_.complete_from, needs_nothing_before(task_.query, place.topic, newest + 1));
-    Millis& deleted_until = expiry_.deleted_until.try_emplace(place.topic, no_time).first->second;
-    deleted_until = std::max(deleted_until, newest + 1);
+    note_deleted(place.topic, newest + 1);
   }
   TRY(allow_for_compaction(ahead));
+  for (const std::string& topic : task_.query.topics())
+    if (const Millis until = undone_.moved_in_lake_until(topic); until != no_time) note_deleted(topic, until + ahead);
   expiry_.ahead = ahead;
   expiry_.complete_from = std::max(expiry_.complete_from, expiry_.fixed_until);
   checked_ = io::boottime_now();
@@ -86,6 +92,7 @@ Millis Retention::untouched_before(const Engine& engine, const LakePass* tables)
   for (std::size_t i = 0; i < task_.inputs.size(); ++i) {
     const Place& place = task_.inputs[i];
     const Checkpoint checkpoint = engine.checkpoint(i);
+    if (undone_.moved_in_lake_until(place.topic) != no_time) return no_time;  // Those records may have any age.
     const auto start = log_starts_.find(place);
     if (start == log_starts_.end()) continue;
     const bool is_in_lake = tables != nullptr && tables->has(place.topic) &&

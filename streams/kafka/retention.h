@@ -44,6 +44,7 @@ class Retention {
   Millis untouched_before(const Engine& engine, const LakePass* tables) const;
 
  private:
+  void note_deleted(const std::string& topic, Millis until);
   Status allow_for_compaction(Millis ahead);
 
   const Assignment& task_;

@@ -25,7 +25,7 @@ class TableVersions {
     const std::vector<Checkpoint>& checkpoints;
     bool is_new = false;  // Stored versions are then those of an earlier query with this name, or were migrated.
   };
-  // Once the tables are loaded, and earlier owners are fenced.
+  // Once the tables are loaded, and earlier owners are fenced. Nothing else may have been sent yet.
   Status open(Publisher& publisher, KafkaReader& reader, const UndoneList& undone, Start start,
               const std::atomic<bool>& stop);
   // See TableHistory for these four.
@@ -36,6 +36,12 @@ class TableVersions {
   bool has_changed_before(Millis window);
   // Returns how many records it has sent.
   Result<std::size_t> send(Publisher& publisher);
+  // follow() has found more changes than one transaction should have. Until store_in_parts(), send() sends nothing,
+  // and no window may be computed.
+  bool has_large_change() const { return has_large_change_; }
+  // Commits those rows in transactions of their own, so nothing else may be uncommitted. The change is complete with
+  // the next send() and its commit. After a kill before that, open() finds the rest and dates it alike.
+  Status store_in_parts(Publisher& publisher, const std::atomic<bool>& stop);
 
   // Those of any table. `backdating` makes a table known if it names all its rows.
   Ranges unknown_windows(const Backdating& backdating = {}) const;
@@ -52,19 +58,29 @@ class TableVersions {
   std::string problem() const;
 
  private:
-  // Of a stored version. `revoked`: it was erased, or belongs to an earlier query of this name.
-  enum class Origin : std::uint8_t { own, migrated, revoked };
+  // Of a stored version. `earlier`: a query of this name wrote it before this one began.
+  enum class Origin : std::uint8_t { own, migrated, earlier, erased };
 
   Status read_stored(KafkaReader& reader, const UndoneList& undone, bool is_new, const std::atomic<bool>& stop);
   Status restore(const std::string& value, Origin origin);
   Status begin_histories();
-  Result<std::size_t> send_unsaved(Publisher& publisher, std::size_t table, RowVersions& versions) const;
+  Millis time_of_change(std::size_t table, Millis now) const;
+  void set_large_change_aside(Millis now);
+  Status store_rows(Publisher& publisher, std::size_t table, const std::atomic<bool>& stop);
+  std::string key_prefix(std::size_t table) const;
+  Status send_version(Publisher& publisher, std::size_t table, const RowVersions& versions,
+                      const RowVersions::Key& key) const;
+  Result<std::size_t> send_table(Publisher& publisher, std::size_t table);
 
   const Assignment& task_;
   const Query& query_;
   std::deque<TableHistory> histories_;  // for each table, or empty
   bool is_stored_ = true;               // False: the login may not use the topic.
   Range uncorrected_;
+  // These have an entry for each table.
+  std::vector<std::set<RowVersions::Key>> unsaved_;  // rows that were taken from the history, and are not sent yet
+  std::vector<Millis> noticed_;                      // when it had a change that is stored in part; or no_time
+  bool has_large_change_ = false;
 };
 
 }  // namespace edgelog::streams

@@ -115,8 +115,30 @@ void UndoneList::take_expiry_mark(const Record& record) {
   results_expired_until_ = mark && mark->integer("until_ms") > 0 ? mark->integer("until_ms") : no_time;
 }
 
+void UndoneList::take_move(const Record& record) {
+  const std::string topic(record.key->substr(ops::moved_prefix.size()));
+  moves_.erase(topic);
+  auto moved = ops::parse_moved_topic(record.value.value_or(""));
+  if (moved && std::ranges::count(query_.sources, topic, &Source::topic) > 0) moves_[topic] = std::move(*moved);
+}
+
+Millis UndoneList::moved_in_lake_until(const std::string& topic) const {
+  const auto found = moves_.find(topic);
+  return found != moves_.end() && found->second.is_in_lake ? found->second.until_ms : no_time;
+}
+
+bool UndoneList::starts_latest() const {
+  constexpr Millis move_max = 7 * 86'400'000;
+  const auto has_just_moved = [this](const auto& each) {
+    return std::ranges::contains(each.second.queries, query_.name) &&
+           io::wall_now().value() - each.second.until_ms < move_max;
+  };
+  return query_.start_latest && std::ranges::none_of(moves_, has_just_moved);
+}
+
 void UndoneList::take(const Record& record) {
   using enum ops::UndoneEntry::Kind;
+  if (record.key.value_or("").starts_with(ops::moved_prefix)) return take_move(record);
   if (record.key == ops::recompute_key(query_.name)) return take_recomputation(record);
   if (record.key == ops::expiry_mark_prefix + query_.to) return take_expiry_mark(record);
   if (const auto listed = ops::parse_replacements(record.key.value_or(""), record.value.value_or("")))

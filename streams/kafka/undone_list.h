@@ -7,6 +7,7 @@
 #include <vector>
 
 #include "common/rdkafka/follower.h"
+#include "ops/kafka/moves.h"
 #include "ops/kafka/recomputations.h"
 #include "ops/kafka/replacements.h"
 #include "streams/kafka/assignment.h"
@@ -63,6 +64,13 @@ class UndoneList {
   // An earlier, shorter retention of the result topic has deleted results before this time.
   Millis results_expired_until() const { return results_expired_until_; }
 
+  // The input topics whose earlier records have stayed in a former cluster.
+  const std::map<std::string, ops::MovedTopic>& moves() const { return moves_; }
+  // The time before which only a lake has the topic's records for that reason; or no_time.
+  Millis moved_in_lake_until(const std::string& topic) const;
+  // Whether a query without offsets begins at the end of the log. One that has just moved goes on where it was.
+  bool starts_latest() const;
+
   // The request of `edgelog recompute` for this query, if the list has one.
   struct Recomputation {
     std::int64_t entry = 0;
@@ -89,6 +97,7 @@ class UndoneList {
   void take_replacements(const Record& record, const ops::ListedReplacements& listed);
   void take_recomputation(const Record& record);
   void take_expiry_mark(const Record& record);
+  void take_move(const Record& record);
   bool concerns(const std::string& topic) const;
 
   const KafkaSettings& kafka_;
@@ -97,6 +106,7 @@ class UndoneList {
   bool was_replaced_ = false, exists_ = false, has_replays_ = false;
   std::optional<Recomputation> recomputation_;
   Millis results_expired_until_ = no_time;
+  std::map<std::string, ops::MovedTopic> moves_;
   Instant next_read_{};
   std::map<Place, ErasedOffsets> erased_;
   std::map<std::uint32_t, std::int64_t> imports_;  // by the bits of a producer id that stem from the import's id

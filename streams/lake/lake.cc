@@ -1,10 +1,13 @@
 #include "streams/lake/lake.h"
 
+#include <fmt/format.h>
+
 #include <algorithm>
 
 #include "common/io/loop.h"
 #include "lake/reader/history.h"
 #include "lake/reader/log_start.h"
+#include "lake/reader/lost_history.h"
 #include "lake/reader/offers.h"
 #include "ops/adapters/worker_login.h"
 #include "streams/lake/piece_events.h"
@@ -64,6 +67,20 @@ Result<std::unique_ptr<LakePass>> Lake::open(const std::vector<std::string>& top
   }
   if (tables.empty()) return std::unique_ptr<LakePass>();
   return std::make_unique<LakePass>(query_, std::move(tables));
+}
+
+Status Lake::check_has_followed(const std::string& topic) {
+  TRY(keeps(topic));
+  if (!cluster_) return Ok{};
+  const auto offers = TAKE(ops::read_offers(*cluster_));
+  answers_.erase(topic);  // It may be older than these.
+  const auto former = std::ranges::find(offers, ops::former_cluster_key, &ops::Offer::lake);
+  if (former == offers.end() || !former->topics.contains(topic)) return Ok{};
+  const auto& lost = former->topics.at(topic).lost;
+  if (!lost || !ops::hole_of(*lost, offers, topic, io::wall_now().value())) return Ok{};
+  return Error{Code::io, fmt::format("waiting for the lake of {} to move to this cluster; to go on without the former "
+                                     "one's events, run `edgelog topic delete {}`",
+                                     topic, ops::lakes_topic)};
 }
 
 Result<Millis> Lake::log_complete_from(const std::string& topic) {

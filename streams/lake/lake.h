@@ -28,6 +28,8 @@ class Lake {
   // Opens the tables of those topics that a lake keeps, for the windows from `window` on. Null if it keeps none. An
   // error means that the records exist and cannot be read now.
   Result<std::unique_ptr<LakePass>> open(const std::vector<std::string>& topics, Millis window, Prefer prefer);
+  // Fails while a lake has yet to bring the topic's table along from the former cluster.
+  Status check_has_followed(const std::string& topic);
   // The time of arrival from which the log has all records of the topic.
   Result<Millis> log_complete_from(const std::string& topic);
 

@@ -63,10 +63,11 @@ Status Task::open() {
   progress_.guarantee = publisher_->exactly_once() ? "exactly once" : "at least once";
   evaluator_.emplace(query_, *select_).use_batches();
   const auto stored = TAKE(publisher_->committed());
-  LakeStart lake(task_, *reader_, lake_);
+  LakeStart lake(task_, *reader_, lake_, undone_);
   const auto checkpoints = TAKE(resume(task_, *reader_, stored, *select_, publisher_->input_ids(), publisher_->marks(),
                                        lake, undone_, evaluator_->outbox(), stop_));
-  doubts_.emplace(*evaluator_, checkpoints, stored.empty() && query_.start_latest ? io::wall_now().value() : no_time);
+  doubts_.emplace(*evaluator_, checkpoints,
+                  stored.empty() && undone_.starts_latest() ? io::wall_now().value() : no_time);
   TRY(start_engine(checkpoints, lake, stored.empty() && checkpoints.front().undone < 0));
   TRY(start_replays(checkpoints, stored.empty()));
   is_read_ = task_.environment.links()->is_read(query_.name);
@@ -196,7 +197,10 @@ void Task::note_doubts() {
 Status Task::follow_tables() {
   TRY(select_->refresh_tables());
   for (TableFeed& table : tables_) TRY(table.step());
-  return versions_->follow(engine_->open());
+  TRY(versions_->follow(engine_->open()));
+  if (!versions_->has_large_change()) return Ok{};
+  TRY(commit());
+  return versions_->store_in_parts(*publisher_, stop_);
 }
 
 // A single site's late records may still correct a window that the log has otherwise lost.
@@ -209,7 +213,8 @@ Status Task::drop_old_versions() {
   if (!versions_->has_changed_before(engine_->open() - outage_max)) return Ok{};
   const auto correctable_from = TAKE(retention_.correctable_from(*engine_, lake_));
   if (correctable_from == no_time) return Ok{};
-  return versions_->drop_before(query_.windows.pane_of(std::min(correctable_from, engine_->open()) - outage_max));
+  TRY(versions_->drop_before(query_.windows.pane_of(std::min(correctable_from, engine_->open()) - outage_max)));
+  return send();  // The rows must not go before their windows count as unknown, as they would in a large change.
 }
 
 Status Task::preview_recomputation() {
@@ -412,8 +417,8 @@ std::string Task::problem() {
   if (!engine_->complaint().empty()) return query_.path + ": " + engine_->complaint();
   if (engine_->done() < engine_->partial() && io::wall_now().value() < engine_->partial())
     return fmt::format(
-        "{}: its windows before {} get no further result, because retention has deleted a part of their records; keep "
-        "its input in a lake, or raise retention.ms beyond the length of a window",
+        "{}: its windows before {} get no further result, because retention has deleted a part of their records, or a "
+        "former cluster has them; keep its input in a lake, or raise retention.ms beyond the length of a window",
         query_.path, text::format_iso8601(WallMillis{engine_->partial()}));
   if (!corrector_->problem().empty()) return query_.path + ": " + corrector_->problem();
   if (!may_keep_zones_.value_or(true)) return lacks_tables_topic(query_, "the time zones of its sites");

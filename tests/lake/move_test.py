@@ -7,6 +7,8 @@ import pytest
 from procs import write_text
 
 from tests.compat.secured import LOGS
+from tests.lake.running import Queries, timed
+from tests.lake.running_test import LONG, SUMS, day
 from tests.lake.union import Follower, Lake, World
 from tests.lake.union_test import DAY_MS, UnionTest, readings
 from tests.support.estate import BASE
@@ -70,6 +72,41 @@ class Move(UnionTest):
         self.world.trim('climate')
         self.assert_questions_find([1, 2, 3, 4, 10, 11, 12])
         self.point_lake_at(self.old).await_reason('has moved on to another cluster')
+
+    def test_a_query_takes_the_former_part_of_its_windows_from_the_lake(self):
+        def start_queries(world):
+            queries = Queries(world, 'climate')
+            queries.add('total', *SUMS, *LONG)
+            queries.add('latest', *SUMS, *LONG, f'start = "{"earliest" if world is self.old else "latest"}"')
+            queries.add('daily', *SUMS, 'window = "1d"')
+            queries.restart()
+            return queries
+
+        self.lake.start()
+        self.old.folder, self.old.add_user = self.folder / 'old', self.old.log.add_user
+        self.old.produce('climate', [timed('north/a', day(age), wh=1) for age in (5, 5, 2, 2)])
+        queries = start_queries(self.old)
+        for name in ('total', 'latest'):
+            queries.await_results(name, 'wh', {('north/a', 0): 4})
+        queries.await_results('daily', 'wh', {('north/a', day(age)): 2 for age in (5, 2)})
+        queries.process.stop()
+        self.lake.catch_up('climate')
+        self.lake.await_offer('climate')
+        self.assertNotIn('give no result', self.migrate())
+
+        self.world.produce('climate', [timed('north/a', day(2) + 1, wh=1)])
+        queries = start_queries(self.world)
+        queries.await_reason('total', 'waiting for the lake of climate to move')
+        self.point_lake_at(self.world)
+        for name in ('total', 'latest'):
+            queries.await_results(name, 'wh', {('north/a', 0): 5})
+        queries.await_results('daily', 'wh', {('north/a', day(2)): 3})
+        queries.restart()
+        self.world.produce('climate', [timed('north/a', day(5) + 1, wh=1)])
+        queries.await_results('total', 'wh', {('north/a', 0): 6})
+        queries.await_results('daily', 'wh', {('north/a', day(age)): 3 for age in (5, 2)})
+        self.assertEqual([one['value']['wh'] for one in queries.records('total')], [5, 6])
+        self.assertEqual([one['value']['wh'] for one in queries.records('daily')], [3, 3])
 
     def test_mirrored_events_stay_erased_at_other_offsets_and_their_neighbours_stay(self):
         earlier_ms = int(time.time() * 1000) - 60_000

@@ -1,5 +1,6 @@
 """A window keeps the lookup tables of its time, until `edgelog recompute` applies the present to it."""
 
+import collections
 import contextlib
 import json
 import signal
@@ -70,11 +71,19 @@ class Versions(live.TestCase):
     def start_reader(self, file):
         return self.start('reader', sys.executable, harness.ROOT / 'examples/read_results.py', self.stage.brokers, 'bills', file)
 
+    def stored_records(self):
+        records, consumer = [], self.stage.results('edgelog.tables.bills').consumer
+        while messages := consumer.consume(10_000, 0.5):
+            records += messages
+        return records
+
+    def stored(self):
+        """What compaction leaves."""
+        newest = {record.key().decode(): record.value() for record in self.stored_records()}
+        return {key: json.loads(value) for key, value in newest.items() if value}
+
     def stored_tenants(self):
-        newest, consumer = {}, self.stage.results('edgelog.tables.bills').consumer
-        while messages := consumer.consume(1000, 0.5):
-            newest |= {message.key(): json.loads(message.value() or '{}') for message in messages}
-        return sorted(value['row']['tenant'] for value in newest.values() if 'row' in value)
+        return sorted(value['row']['tenant'] for value in self.stored().values() if 'row' in value)
 
     def test_a_late_record_and_a_corrected_lease_each_bill_one_tenant(self):
         self.let('ams/1,Alder', 'rio/1,Birch')
@@ -105,10 +114,96 @@ class Versions(live.TestCase):
         self.assertIn('Copied 4 lookup table records', self.edgelog('migrate', new.brokers))
         self.stage = new
         new.topic('t', 2)
+        for at in DAYS:  # as MirrorMaker does
+            self.use('ams/1', at)
+            self.use('rio/1', at)
+        self.stage = old
+        self.assertNotIn('give no result', self.edgelog('migrate', new.brokers))
+        self.stage = new
+        for key, value in self.stored().items():  # A first start is killed after it has written the rows again.
+            if 'row' in value:
+                new.send('edgelog.tables.bills', value, key=key)
         self.let('ams/1,Cedar', 'rio/1,Hazel')
-        self.start_bills(FILE)
+        self.declare(BILLS.format(1), FILE)
+        new.start()
+        eventually(Marked(new, 'bills').sums, self.wanted)
         self.stage = old
         self.assertIn('keep the past that their lookup tables have there: bills', self.edgelog('migrate', new.brokers))
+
+    def test_a_window_whose_events_have_stayed_in_the_former_cluster_gets_no_result(self):
+        def declare(stage, *names):
+            for name in names:
+                stage.query(name, 'SELECT key, sum(n) AS n FROM t GROUP BY key', 'from.t.n = "integer"', 'window = "1d"')
+
+        old, new = self.stage, self.open_stage(self.open_log('new-log'), 'new')
+        declare(old, 'bills')
+        self.use('ams/1', DAYS[0] + HOUR)
+        instance = old.start()
+        eventually(Marked(old, 'bills').sums, {('ams/1', DAYS[0]): 1})
+        instance.kill()
+        self.assertRegex(self.edgelog('migrate', new.brokers), 'give no result for windows that began before the move.*: bills')
+        self.stage = new
+        new.topic('t', 2)
+        times = DAYS[0] - DAY, DAYS[0] + 2 * HOUR, DAYS[1]
+        for at in times:
+            self.use('ams/1', at)
+        declare(new, 'bills', 'other')
+        new.start()
+        eventually(Marked(new, 'other').sums, {('ams/1', at // DAY * DAY): 1 for at in times})
+        eventually(Marked(new, 'bills').sums, {('ams/1', DAYS[1]): 1})
+        letters = new.results('edgelog.dead-letters')
+        for words in ('has stayed in the former cluster', 'may lack late records'):
+            eventually(lambda words=words: any(words in reason for reason in letters.values('reason')))
+
+    def test_a_large_table_and_a_large_change_are_stored_in_bounded_transactions(self):
+        def longest_transaction():
+            offsets = [record.offset() for record in self.stored_records()]  # The end of each one takes an offset too.
+            return max(collections.Counter(offset - number for number, offset in enumerate(offsets)).values())
+
+        rooms = 25_000
+        self.let('ams/1,Alder', 'rio/1,Birch', *(f'ber/{n},Elm' for n in range(rooms)))
+        self.start_bills(FILE)
+        self.let('ams/1,Cedar', 'rio/1,Birch', *(f'ber/{n},Fir' for n in range(rooms // 2)))
+        wanted = {'Alder': 1, 'Birch': 1, 'Cedar': 1, 'Elm': rooms, 'Fir': rooms // 2}
+        eventually(lambda: collections.Counter(self.stored_tenants()), wanted)
+        self.instance.kill()
+        self.instance.start()
+        self.use('ams/1', DAYS[0] + HOUR)
+        eventually(self.found.sums, self.wanted | bills(('Alder', 0, 2)))
+        self.assertLess(longest_transaction(), 21_000)
+        self.assertNotIn('bills:rooms:', self.stored())
+
+    def test_the_rest_of_a_change_that_was_stored_in_part_counts_from_the_same_window(self):
+        self.let('ams/1,Alder')
+        self.stage.query('bills', BILLS.format(1), 'from.t.n = "integer"', 'window = "1d"', 'wait = "5d"', FILE)
+        self.use('ams/1', DAYS[0])
+        self.instance = self.stage.start()
+        eventually(Marked(self.stage, 'bills').sums, bills(('Alder', 0, 1)))
+        self.instance.kill()
+        self.stage.send('edgelog.tables.bills', {'v': 1, 'table': 'rooms', 'noticed_ms': DAYS[1] + HOUR}, key='bills:rooms:')
+        self.stage.flush()
+        self.let('ams/1,Cedar')
+        self.instance.start()
+        eventually(self.stored_tenants, ['Alder', 'Cedar'])
+        periods = {(value.get('from_ms'), value.get('until_ms')) for value in self.stored().values() if 'row' in value}
+        self.assertEqual(periods, {(None, DAYS[1]), (DAYS[1], None)})
+        self.assertNotIn('bills:rooms:', self.stored())
+
+    def test_a_killed_command_leaves_no_examples_behind_and_can_be_repeated(self):
+        self.let('ams/1,Alder', 'rio/1,Birch')
+        self.start_bills(FILE)
+        self.declare(BILLS.format(10), FILE)
+        self.restart()
+        self.stage.topic('edgelog.undone', **{'cleanup.policy': 'compact'})
+        requests = self.stage.results('edgelog.undone').consumer
+        self.instance.signal(signal.SIGSTOP)
+        command = self.start('command', self.bin / 'edgelog', 'recompute', 'bills', '--from=10d', '--brokers', self.stage.brokers)
+        harness.until(lambda: requests.poll(0.2), 'the request')
+        command.kill()
+        self.instance.signal(signal.SIGCONT)
+        eventually(lambda: any(b'"examples":[{' in (record.value() or b'') for record in self.stored_records()))
+        self.assertEqual([value for value in self.stored().values() if 'examples' in value], [])
+        self.assertIn('changed 4 results', self.recompute('--from', '10d', '--yes'))
 
     def test_a_new_select_is_previewed_and_reaches_every_reader_without_alarms(self):
         total = 'SELECT sum(n) AS n FROM bills', 'from.bills.n = "integer"', 'window = "1d"', 'wait = "0"'
