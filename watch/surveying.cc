@@ -1,5 +1,6 @@
 // The thread that surveys the pipeline as `edgelog status` does. A survey may wait for dead brokers and workers, which
 // must not delay an alarm.
+#include "common/base/log.h"
 #include "common/worker/pause.h"
 #include "ops/kafka/brokers.h"
 #include "ops/kafka/options.h"
@@ -7,6 +8,7 @@
 #include "ops/kafka/survey.h"
 #include "ops/kafka/topics.h"
 #include "watch/board.h"
+#include "watch/raised_retentions.h"
 
 namespace edgelog::ops::watch {
 namespace {
@@ -55,6 +57,23 @@ void publish_survey(Cluster& cluster, Survey& survey, const WatchConfig& config,
   board.surveyed.store(surveyed);
 }
 
+// Another instance may have been active between two terms.
+class RetentionWatch {
+ public:
+  void follow(Cluster& cluster, const Board::Surveyed& surveyed) {
+    if (std::exchange(term_, surveyed.term) != surveyed.term) retentions_ = {};
+    if (!surveyed.snapshot || !surveyed.error.empty()) return;
+    const Status followed = retentions_.follow(cluster, surveyed.snapshot->topics);
+    if (!std::exchange(has_failed_, !followed) && !followed)
+      LOG(warning, "cannot record the topics' retentions: {}; retrying", followed.error().what);
+  }
+
+ private:
+  RaisedRetentions retentions_;
+  std::int64_t term_ = 0;
+  bool has_failed_ = false;
+};
+
 }  // namespace
 
 void survey_pipeline(const WatchConfig& config, Board& board) {
@@ -62,12 +81,15 @@ void survey_pipeline(const WatchConfig& config, Board& board) {
   Cluster cluster(config.cluster);
   const SurveyParts parts{.sizes = true, .groups = true, .fleet = true, .workers = true};
   Survey survey(cluster, parts, [&board](const std::string&, std::int64_t) { return !board.stopping; });
+  RetentionWatch retentions;
   while (!board.stopping) {
     const std::int64_t term = board.term();
-    if (term > 0)
+    if (term > 0) {
       publish_survey(cluster, survey, config, board, term);
-    else
+      retentions.follow(cluster, board.surveyed.load());
+    } else {
       board.full_disks.store(must_ask_for_disks(board) ? ask_for_full_disks(cluster) : FullDisks{});
+    }
     // An election that is about to end should not have to wait for a whole period.
     const Instant due =
         io::boottime_now() + (board.surveyed.load().error.empty() ? period : std::min(period, seconds(1)));

@@ -109,6 +109,21 @@ class Gaps(UnionTest):
         self.assertIn("older than the topic's retention", self.count('--from', '30d')[1])
         self.assertNotIn('warning', str(lake.states()))
 
+    def test_a_period_stays_expired_after_another_tool_has_raised_the_retention(self):
+        world = self.world
+        world.edgelog('topic', 'create', 'water', '--partitions', '1', '--retention', '10d')
+        world.produce('water', days_ago(9, 2, 1))
+        world.trim('water', {0: 1})
+        until(lambda: world.run('consume', 'edgelog.watch', '--key', 'retention/water').stdout, 'the watcher knows the retention')
+        world.watch.stop()
+        with world.log.connect('admin', 0) as client:
+            change = {'name': 'retention.ms', 'operation': 0, 'value': str(365 * DAY_MS)}
+            client.call('IncrementalAlterConfigs', 0, resources=[{'type': 2, 'name': 'water', 'configs': [change]}])
+        until(lambda: change['value'] in world.edgelog('topic', 'describe', 'water', '--json'), 'the new retention')
+        world.watch.start()
+        until(lambda: "older than the topic's retention" in self.count('--from', '30d', topic='water')[1], 'the refusal')
+        self.assertEqual(self.count('--from', '5d', topic='water'), (2, ''))
+
     def test_a_topic_that_was_recreated_before_union_read_is_warned_of(self):
         world, lake = self.world, Lake(self.world, 'years', ['climate'])
         self.lose_first_five('climate')
