@@ -10,6 +10,7 @@
 
 #include "common/base/log.h"
 #include "common/rdkafka/denial.h"
+#include "common/rdkafka/made_record.h"
 #include "common/rdkafka/remedy.h"
 
 namespace edgelog::rdkafka {
@@ -396,6 +397,10 @@ void KafkaReader::commit(const std::vector<std::pair<Place, std::int64_t>>& offs
 }
 
 std::string KafkaReader::header(const Record& record, const std::string& name) const {
+  if (const MadeRecord* const made = MadeRecord::of(record)) {
+    const auto found = std::ranges::find(made->headers.rbegin(), made->headers.rend(), name, &Header::first);
+    return found == made->headers.rend() ? std::string() : found->second;
+  }
   rd_kafka_headers_t* headers = nullptr;
   const void* value = nullptr;
   std::size_t size = 0;
@@ -406,6 +411,7 @@ std::string KafkaReader::header(const Record& record, const std::string& name) c
 }
 
 std::vector<Header> KafkaReader::headers(const Record& record) const {
+  if (const MadeRecord* const made = MadeRecord::of(record)) return made->headers;
   std::vector<Header> all;
   rd_kafka_headers_t* list = nullptr;
   if (rd_kafka_message_headers(static_cast<const rd_kafka_message_t*>(record.owner.get()), &list)) return all;

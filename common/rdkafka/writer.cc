@@ -7,6 +7,7 @@
 #include <string_view>
 
 #include "common/base/log.h"
+#include "common/rdkafka/made_record.h"
 #include "common/rdkafka/remedy.h"
 #include "common/rdkafka/topics.h"
 
@@ -17,7 +18,7 @@ constexpr int delivery_ms = 30'000, look_up_ms = 1'000;
 
 rd_kafka_headers_t* make_headers(const Record* copied, const std::vector<Header>& headers) {
   rd_kafka_headers_t* theirs = nullptr;
-  const bool copies = copied != nullptr && copied->owner &&
+  const bool copies = copied != nullptr && copied->owner && MadeRecord::of(*copied) == nullptr &&
                       !rd_kafka_message_headers(static_cast<const rd_kafka_message_t*>(copied->owner.get()), &theirs);
   rd_kafka_headers_t* all = copies ? rd_kafka_headers_copy(theirs) : rd_kafka_headers_new(headers.size());
   for (const auto& [name, text] : headers)

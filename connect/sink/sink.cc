@@ -31,7 +31,7 @@ Result<refill::LogFacts> facts_for(const Stored& stored, const Ends& ends, LogRe
 }  // namespace
 
 Sink::Sink(SinkSettings settings, LogReader& reader, DeadLetters& dead_letters, Erasures& erasures, Replays& replays,
-           TableStore& store, Report& report, Clock clock)
+           TableStore& store, Report& report, Clock clock, FindInLake find_in_lake)
     : settings_(std::move(settings)),
       reader_(reader),
       erasures_(erasures),
@@ -39,6 +39,7 @@ Sink::Sink(SinkSettings settings, LogReader& reader, DeadLetters& dead_letters, 
       store_(store),
       report_(report),
       clock_(std::move(clock)),
+      find_in_lake_(std::move(find_in_lake)),
       health_(reader, report, clock_),
       writer_(settings_, reader, dead_letters, store, report, stored_, [this] { return going_on(); }) {
   reader_.set_commit_metadata(text::database_sink_metadata);

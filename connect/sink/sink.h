@@ -13,6 +13,7 @@
 #include "common/base/time.h"
 #include "common/refill/resume.h"
 #include "common/worker/backoff.h"
+#include "connect/port/lake_records.h"
 #include "connect/port/log.h"
 #include "connect/port/report.h"
 #include "connect/port/table_store.h"
@@ -26,7 +27,7 @@ class Sink {
  public:
   using Clock = std::function<Instant()>;
   Sink(SinkSettings settings, LogReader& reader, DeadLetters& dead_letters, Erasures& erasures, Replays& replays,
-       TableStore& store, Report& report, Clock clock);
+       TableStore& store, Report& report, Clock clock, FindInLake find_in_lake = {});
 
   // Until `stop` is set, or the reader has to be replaced.
   Status run(const std::atomic<bool>& stop);
@@ -69,9 +70,10 @@ class Sink {
   bool obey_erasures();
   Status restore_rows(const std::string& topic);
   Status read_written(const Place& place, const std::function<Status(std::vector<Record>&)>& take);
-  Status find_undone_keys(const Place& place, Keys& keys);
-  Result<std::vector<ListedRecord>> find_latest(const Place& place, const Keys& keys);
-  Status restore_from(const Place& place, const Keys& keys);
+  Status find_undone_keys(const Place& place, Keys& keys, std::map<std::uint32_t, Keys>& by_place);
+  Result<std::vector<ListedRecord>> find_latest(const Place& place, const Keys& keys, Keys& in_log);
+  Status restore_from(const Place& place, const Keys& keys, Keys& in_log);
+  Status restore_from_lake(std::uint32_t place, const Keys& keys);
 
   SinkSettings settings_;
   LogReader& reader_;
@@ -80,6 +82,7 @@ class Sink {
   TableStore& store_;
   Report& report_;
   Clock clock_;
+  FindInLake find_in_lake_;
   Health health_;
   worker::Backoff backoff_;
   const std::atomic<bool>* stop_ = nullptr;

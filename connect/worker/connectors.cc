@@ -15,6 +15,7 @@
 #include "connect/source/source.h"
 #include "connect/worker/first_copy.h"
 #include "connect/worker/kinds.h"
+#include "connect/worker/lake_records.h"
 #include "connect/worker/reach.h"
 #include "connect/worker/sink_replays.h"
 #include "connect/worker/source_topic.h"
@@ -103,7 +104,8 @@ Status run_sink(const KafkaSettings& kafka, const SinkConfig& config, Report& re
     const auto erasures = make_erasures(kafka, config, store.get(), reader, stop);
     const auto replays = make_replays(kafka, config);
     if (store)
-      return Sink(sink_settings(config), reader, dead_letters, *erasures, *replays, *store, report, io::boottime_now)
+      return Sink(sink_settings(config), reader, dead_letters, *erasures, *replays, *store, report, io::boottime_now,
+                  lake_finder(kafka))
           .run(stop);
     return format_kind(config.format)->run(config, {reader, dead_letters, *erasures, *replays, report, stop});
   });

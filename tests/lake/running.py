@@ -80,11 +80,11 @@ class Queries(Worker):
 class Sink(Worker):
     """Each table is named by a keyword, whose value is its topic."""
 
-    def __init__(self, world, results, **more):
+    def __init__(self, world, results, *, settings='', **more):
         tables = {'results': results, **more}
         super().__init__(world, 'connect', ('sink', '--topics', ','.join(tables.values())))
         self.database = world.folder / 'sink.db'
-        database = f'database = "sqlite:{self.database}"'
+        database = f'database = "sqlite:{self.database}"\n{settings}'
         self.start(
             ''.join(f'[sink.{name}]\ntopics = ["{topic}"]\ntable = "{name}"\n{database}\n' for name, topic in tables.items())
         )

@@ -5,6 +5,7 @@ import time
 from datetime import UTC, datetime
 
 import pytest
+from procs import write_text
 
 from tests.lake.running import DAY_MS, Queries, Sink, timed
 from tests.lake.union import Lake, World
@@ -57,6 +58,35 @@ class Years(harness.TestCase):
         self.lake.process.start()
         queries.await_results('total', 'wh', {('north/a', 0): 12})
         self.assertEqual([one['value']['wh'] for one in queries.records('total')], [10, 11, 12])
+
+    def test_an_undone_replay_gives_a_latest_row_back_from_the_lake(self):
+        world, replay, arrival = self.world, 'r' + '1' * 15, TODAY - 1_000
+
+        def replayed(key):
+            record = timed(key, day(1), arrival, wh=9)
+            return record | {'headers': [*record['headers'], ('edgelog.import', replay)]}
+
+        def rows():
+            return sorted(sink.rows('device, wh, event_time'))
+
+        world.produce('climate', [timed('north/a', day(age), arrival, wh=age) for age in (40, 3, 4)])
+        world.produce('climate', [timed('north/b', day(5), wh=5), {'key': 'north/b', 'timestamp': day(4)}])
+        world.produce('climate', [timed('north/c', day(5), wh=5)])
+        sink = Sink(world, 'climate', settings='rows = "latest"')
+        until(lambda: [row[:2] for row in rows()] == [('a', 3), ('c', 5)], rows)
+        world.import_file(write_text(self.folder / 'old.csv', 'time,device,wh\n2024-03-01T10:00:00Z,d,7\n'), 'north', 'climate')
+        self.expire()
+        world.produce('climate', [timed('north/c', day(2), wh=2)])
+        until(lambda: [row[:2] for row in rows()] == [('a', 3), ('c', 2)], rows)
+        before = rows()
+
+        # The record of the import stands in for that of a replay.
+        listed = json.loads(world.edgelog('consume', 'edgelog.watch', '--key', 'import/', '--json').splitlines()[-1])['value']
+        world.produce('edgelog.watch', [{'key': f'import/{replay}', 'value': json.dumps(listed)}])
+        world.produce('climate', [replayed(f'north/{device}') for device in 'abcd'])
+        until(lambda: [row[1] for row in rows()] == [9] * 4, rows)
+        world.edgelog('import', '--undo', replay, '--yes')
+        self.assertEqual(rows(), before)
 
     def test_the_next_holder_of_an_erased_key_has_results_in_the_open_windows(self):
         world, queries = self.world, self.queries
