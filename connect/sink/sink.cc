@@ -60,6 +60,7 @@ bool Sink::is_reading() {
   if (clock_() < retry_ || reader_.assigned().empty()) {
     reader_.poll(1, 1, sink_turn, records_);  // nothing is assigned to read: this only keeps the membership
     health_.idle(settings_.topics.front());
+    if (reader_.assigned().empty()) obey_without_partitions();
     return false;
   }
   const std::uint64_t generation = reader_.generation();

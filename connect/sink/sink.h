@@ -68,6 +68,7 @@ class Sink {
 
   // False if it has used the reader, after which the sink begins again.
   bool obey_erasures();
+  void obey_without_partitions();
   Status restore_rows(const std::string& topic);
   Status read_written(const Place& place, const std::function<Status(std::vector<Record>&)>& take);
   Status find_undone_keys(const Place& place, Keys& keys, std::map<std::uint32_t, Keys>& by_place);

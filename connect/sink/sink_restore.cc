@@ -64,6 +64,12 @@ bool Sink::obey_erasures() {
   return assignment_generation_ != 0;
 }
 
+// Its topics may all be deleted, while its tables have their rows. Nothing would notice that a connection has ended.
+void Sink::obey_without_partitions() {
+  erasures_.obey({});
+  store_.disconnect();
+}
+
 // In a table that several topics share, the earlier row may have come from any of them.
 Status Sink::restore_rows(const std::string& topic) {
   Keys keys, in_log;

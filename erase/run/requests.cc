@@ -41,8 +41,9 @@ lake::Request new_request(const Act& act, std::string id, const std::string& top
 }
 
 // The results of queries follow from their inputs, with their own rules.
-std::vector<std::string> all_topics_of_events(const Act& act) {
-  std::set<std::string> all = act.lakes.tables();
+Result<std::vector<std::string>> all_topics_of_events(const Act& act) {
+  auto all = TAKE(topics_in_databases(act.cluster));
+  all.insert_range(act.lakes.tables());
   for (const Topic& topic : act.cluster.topics()) all.insert(topic.name);
   std::erase_if(all, std::not_fn(may_have_erased_events));
   std::vector<std::string> topics;
@@ -59,7 +60,9 @@ Status check_named_topics(const Act& act) {
   for (const std::string& topic : act.named) {
     if (!may_have_erased_events(topic))
       return Error{Code::invalid, fmt::format("expected a topic of events, but {} holds edgelog's own state", topic)};
-    if (!act.cluster.topic(topic) && act.lakes.with_table(topic).empty() && !act.chosen_lakes)
+    if (act.cluster.topic(topic) || !act.lakes.with_table(topic).empty() || act.chosen_lakes) continue;
+    const auto copied = TAKE(topics_in_databases(act.cluster));
+    if (!copied.contains(topic))
       return Error{Code::not_found, fmt::format("neither the log nor a lake has a topic {}", topic)};
   }
   return Ok{};
@@ -191,7 +194,7 @@ Status check_fields_of(const Act& act, const Selection& selection, const std::st
 }  // namespace
 
 Result<std::vector<std::string>> request_erasure(Act& act, const Selection& selection) {
-  if (selection.takes_all_topics) act.named = all_topics_of_events(act);
+  if (selection.takes_all_topics) act.named = TAKE(all_topics_of_events(act));
   TRY(check_named_topics(act));
   act.topics = act.named;
   if (!selection.takes_only_named) TRY(add_results_and_copies(act, selection));

@@ -32,6 +32,10 @@ std::string copied_by(const std::string& sink, const std::string& topic) {
   return fmt::format("What the sink {} has copied of {}", sink, topic);
 }
 
+bool is_of_database(const SinkReport& report) {
+  return report.target == SinkReport::Target::own_table || report.target == SinkReport::Target::owners_table;
+}
+
 class SinkStore final : public Store {
  public:
   explicit SinkStore(const Act& act) : act_(act), cluster_(act.cluster), topics_(act.topics) {}
@@ -55,9 +59,11 @@ class SinkStore final : public Store {
   void add_former_sinks(Outcome& outcome);
   bool lacks_corrections(const Awaited& awaited) const;
   const Job* announced(const std::string& sink) const;
-  bool has_members(const std::string& sink) const;
+  bool is_running(const std::string& sink) const;
   bool has_left(const std::string& sink, const std::string& topic) const;
-  bool erases_in(const std::string& topic) const { return act_.is_erasure() && !requests_of(topic).empty(); }
+  bool is_deleted(const std::string& topic) const { return !cluster_.topic(topic); }
+  bool deletes_in_former(const std::string& topic) const;
+  bool answers_for_former(const std::string& sink, const std::string& topic) const;
   bool has_obeyed_all(const SinkReport& report) const;
   Result<bool> has_copied_to_database(const Group& group, const std::string& topic);
   std::vector<lake::Request> requests_of(const std::string& topic) const;
@@ -106,14 +112,37 @@ const Job* SinkStore::announced(const std::string& sink) const {
   return found;
 }
 
-bool SinkStore::has_members(const std::string& sink) const {
+// A sink is no member of its group while none of its topics exists.
+bool SinkStore::is_running(const std::string& sink) const {
   const auto group = std::ranges::find(groups_, std::string(lake::group_prefix) + sink, &Group::name);
-  return group != groups_.end() && !group->members.empty();
+  if (group != groups_.end() && !group->members.empty()) return true;
+  const auto waits_for_topics = [&](const Job& job) {
+    return job.kind == "sink" && job.name == sink &&
+           std::ranges::all_of(job.topics, [this](const std::string& topic) { return is_deleted(topic); });
+  };
+  return std::ranges::any_of(workers_, [&](const Worker& worker) {
+    return worker.state == WorkerState::running && !worker.stopped &&
+           std::ranges::any_of(worker.connectors, waits_for_topics);
+  });
 }
 
 bool SinkStore::has_left(const std::string& sink, const std::string& topic) const {
-  const Job* const job = has_members(sink) ? announced(sink) : nullptr;
+  const Job* const job = is_running(sink) ? announced(sink) : nullptr;
   return job != nullptr && !job->topics.empty() && !std::ranges::contains(job->topics, topic);
+}
+
+// Whether the act takes all that it should from the table of a topic that its sink no longer reads. That table gets
+// neither a replacement's rows nor the results that an undo corrects.
+bool SinkStore::deletes_in_former(const std::string& topic) const {
+  if (act_.is_replacement() || requests_of(topic).empty()) return false;
+  return act_.is_erasure() || !std::ranges::contains(act_.lakes.queries(), topic, &cli::QueryLink::to);
+}
+
+// A deleted topic takes the group's offsets along, so only the sink's earlier reports tell that it has a table.
+bool SinkStore::answers_for_former(const std::string& sink, const std::string& topic) const {
+  if (reports_.contains(key_of({sink, topic, former_topic_partition}))) return true;
+  const auto earlier = reports_.find(key_of({sink, topic, 0}));
+  return is_deleted(topic) && !has_left(sink, topic) && earlier != reports_.end() && is_of_database(earlier->second);
 }
 
 bool SinkStore::has_obeyed_all(const SinkReport& report) const {
@@ -143,11 +172,11 @@ Status SinkStore::add_consumer(const Group& group, const std::string& topic, Out
   }
   const std::string sink = group.name.substr(lake::group_prefix.size());
   // A group keeps its offsets in a topic that its sink no longer reads.
-  const bool is_former = has_left(sink, topic);
+  const bool is_former = has_left(sink, topic) || is_deleted(topic);
   const auto answers = TAKE(is_former ? has_copied_to_database(group, topic) : must_answer(group, sink));
   const std::vector<lake::Request> requests = requests_of(topic);
-  const bool searches = is_former ? erases_in(topic) : cluster_.topic(topic) && !requests.empty();
-  if (!answers || !searches) {
+  const bool searches = is_former ? deletes_in_former(topic) : !requests.empty();
+  if (!searches || !(answers || (is_former && answers_for_former(sink, topic)))) {
     outcome.add_step(copied_by(sink, topic), "delete the rows in its database or service");
     return Ok{};
   }
@@ -163,7 +192,8 @@ void SinkStore::add_former_sinks(Outcome& outcome) {
     if (group != groups_.end() && is_consumer_of(*group, report.topic)) continue;
     const bool is_former = reports_.contains(key_of({report.sink, report.topic, former_topic_partition}));
     if (report.partition != (is_former ? former_topic_partition : 0)) continue;
-    if (is_former && group != groups_.end() && erases_in(report.topic))
+    const bool exists = group != groups_.end() || is_running(report.sink);
+    if (exists && answers_for_former(report.sink, report.topic) && deletes_in_former(report.topic))
       awaited_.push_back({report.sink, report.topic});
     else
       outcome.add_step(copied_by(report.sink, report.topic),
@@ -183,7 +213,9 @@ Status SinkStore::find_sinks(Outcome& outcome) {
 std::vector<SinkReport> SinkStore::reports_of(const Awaited& awaited, std::size_t partitions) const {
   SinkReport former{awaited.sink, awaited.topic, former_topic_partition};
   if (const auto found = reports_.find(key_of(former)); found != reports_.end()) former = found->second;
-  if (has_left(awaited.sink, awaited.topic) || (act_.is_erasure() && has_obeyed_all(former))) return {former};
+  if (partitions == 0 || has_left(awaited.sink, awaited.topic) ||
+      (deletes_in_former(awaited.topic) && has_obeyed_all(former)))
+    return {former};
   std::vector<SinkReport> reports;
   for (SinkReport wanted{awaited.sink, awaited.topic}; reports.size() < partitions; ++wanted.partition) {
     const auto found = reports_.find(key_of(wanted));
@@ -204,7 +236,7 @@ bool SinkStore::lacks_corrections(const Awaited& awaited) const {
 }
 
 std::string SinkStore::obstacle_of(const Awaited& awaited, const std::vector<SinkReport>& reports) const {
-  if (!has_members(awaited.sink))
+  if (!is_running(awaited.sink))
     return fmt::format(
         "it is not running; start it, or if you have removed it, delete its rows yourself and run `edgelog group "
         "delete {}{}`",
@@ -213,7 +245,7 @@ std::string SinkStore::obstacle_of(const Awaited& awaited, const std::vector<Sin
     if (!report.problem.empty()) return report.problem;
   if (std::ranges::any_of(reports, &SinkReport::is_busy)) return "it is still searching its table";
   if (const Job* const job = announced(awaited.sink); job != nullptr && job->has_problem()) return job->reason;
-  if (reports.front().is_of_former_topic())
+  if (reports.front().is_of_former_topic() && !is_deleted(awaited.topic))
     return "it no longer reads that topic, and does not answer for it; add the topic to its `topics` again";
   if (!reports.front().obeyed.empty() && lacks_corrections(awaited)) return "it has yet to store the corrected results";
   return fmt::format("it does not answer; it needs version 0.10, and the rights to read {} and to write {}",
@@ -222,7 +254,7 @@ std::string SinkStore::obstacle_of(const Awaited& awaited, const std::vector<Sin
 
 bool SinkStore::settle(Awaited& awaited, bool is_late, Outcome& outcome) {
   const auto topic = cluster_.topic(awaited.topic);
-  const auto reports = reports_of(awaited, std::max<std::size_t>(1, topic ? topic->partitions.size() : 0));
+  const auto reports = reports_of(awaited, topic ? topic->partitions.size() : 0);
   const std::vector<lake::Request> requests = requests_of(awaited.topic);
   const bool has_answered = std::ranges::all_of(reports, [this](const SinkReport& one) { return has_obeyed_all(one); });
   const bool gets_corrections =
@@ -234,7 +266,7 @@ bool SinkStore::settle(Awaited& awaited, bool is_late, Outcome& outcome) {
   const auto searches = [](const SinkReport& report) { return report.is_busy && report.problem.empty(); };
   const Job* const job = announced(awaited.sink);
   const bool catches_up = has_answered && (job == nullptr || !job->has_problem());
-  if (has_members(awaited.sink) && (catches_up || std::ranges::any_of(reports, searches)))
+  if (is_running(awaited.sink) && (catches_up || std::ranges::any_of(reports, searches)))
     awaited.busy_at = io::boottime_now();
   if (!is_late && io::boottime_now() - awaited.busy_at < sink_start_timeout) return false;
   outcome.failures.push_back(fmt::format("the sink {} may still have rows of {}: {}", awaited.sink, awaited.topic,
@@ -282,5 +314,17 @@ Status SinkStore::preview(Preview& preview) {
 }  // namespace
 
 std::unique_ptr<Store> store_of_sinks(const Act& act) { return std::make_unique<SinkStore>(act); }
+
+Result<std::set<std::string>> topics_in_databases(Cluster& cluster) {
+  std::set<std::string> topics;
+  const Reader::Visit take = [&](const EventView& record) {
+    const auto report = sink_report_in(record);
+    if (report && is_of_database(*report) && topics.size() < sink_reports_max) topics.insert(report->topic);
+    return true;
+  };
+  Follower follower(cluster, workers_topic);
+  TRY(cluster.retrying([&] { return follower.read_on(take); }));
+  return topics;
+}
 
 }  // namespace edgelog::ops::erasing

@@ -87,6 +87,8 @@ std::unique_ptr<Store> store_of_devices(const Act& act);
 std::unique_ptr<Store> store_of_lakes(Act& act);
 std::unique_ptr<Store> store_of_queries(const Act& act, Store& log);
 std::unique_ptr<Store> store_of_sinks(const Act& act);
+// The topics that sinks have copied to databases, also deleted ones.
+Result<std::set<std::string>> topics_in_databases(Cluster& cluster);
 // Buckets, sites, notifications and the user's files, which no search from here can reach.
 std::unique_ptr<Store> store_of_other_copies(const Act& act);
 

@@ -23,9 +23,9 @@ bool deletes_stored_rows(const lake::Request* request) {
   return request->version == lake::everywhere_version || request->version == lake::undo_version;
 }
 
-// The table of a former topic would get neither a replacement's new rows nor those that an undo brings back.
-bool is_erasure(const lake::Request* request) {
-  return request->version == lake::everywhere_version && !request->replaced;
+// The table of a former topic would not get a replacement's new rows, and so lose both versions.
+bool deletes_rows_of_former_topic(const lake::Request* request) {
+  return deletes_stored_rows(request) && !request->replaced;
 }
 
 bool spares_later_results(const lake::Request* request) { return request->results && request->results->open_from; }
@@ -55,10 +55,11 @@ bool is_present_table(const SearchedTable& table, const ops::SinkReport& report)
   return !report.is_of_former_topic() && table.name == report.table;
 }
 
-TableQuestion question_about(const ErasingSink& sink, const std::string& topic) {
-  if (!sink.table.empty()) return {sink.name, topic, sink.table, sink.topics};
-  if (std::ranges::contains(sink.topics, topic)) return {sink.name, topic, topic, {topic}};
-  return {sink.name, topic, topic, {}};
+TableQuestion question_about(const ErasingSink& sink, const ops::SinkReport& report) {
+  TableQuestion question{sink.name, report.topic, sink.table, sink.topics};
+  if (sink.table.empty()) question = {sink.name, report.topic, report.topic, {report.topic}};
+  if (report.is_of_former_topic()) std::erase(question.present_topics, report.topic);
+  return question;
 }
 
 void add_table(const SearchedTable& table, StoredRows& rows, ops::SinkReport& report) {
@@ -127,50 +128,58 @@ Status SinkErasures::obey_all(const RestoreRows& restore) {
     task.restore = restore;
     task.requests = requests_.of_topic(topic);
     std::erase_if(task.requests, std::not_fn(deletes_stored_rows));
-    if (task.requests.empty()) continue;
+    if (task.requests.empty() && sink_.store == nullptr) continue;
     if (Status obeyed = obey_task(task); !obeyed) status = std::move(obeyed);
   }
   const Status former = answers_for_former_topics() ? obey_for_former_topics() : Ok{};
   return status ? former : status;
 }
 
-// One worker does: the one with partition 0 of the sink's first topic that exists.
+// The reader may keep the partitions of a deleted topic, so it cannot tell.
+bool SinkErasures::is_absent(const std::string& topic) const { return !cluster_.topic(topic); }
+
+// The worker with partition 0 of the sink's first topic that exists does. If none exists, every worker does.
 bool SinkErasures::answers_for_former_topics() const {
-  const auto first = std::ranges::find_if(sink_.topics, [this](const std::string& topic) {
-    return std::ranges::contains(reader_.assigned(), topic, &Place::topic) || cluster_.topic(topic);
-  });
-  return first != sink_.topics.end() && std::ranges::contains(reader_.assigned(), Place{*first, 0});
+  const auto first = std::ranges::find_if(sink_.topics, [this](const std::string& topic) { return !is_absent(topic); });
+  return first == sink_.topics.end() || std::ranges::contains(reader_.assigned(), Place{*first, 0});
 }
 
-// The command goes by the group's offsets, so it also waits for a topic that went to another database.
+// Those that the sink has left, and deleted ones. The command goes by the group's offsets and by earlier reports, so it
+// also waits for a topic that went to another database.
 Result<std::set<std::string>> SinkErasures::former_topics() {
   std::set<std::string> topics;
   if (sink_.store != nullptr) topics = TAKE(written_topics(*sink_.store));
   const auto committed = TAKE(ops::read_offset_metadata(cluster_, std::string(lake::group_prefix) + sink_.name));
   for (const ops::OffsetMetadata& offset : committed)
     if (offset.text == text::database_sink_metadata) topics.insert(offset.topic);
-  for (const std::string& topic : sink_.topics) topics.erase(topic);
+  for (const std::string& topic : sink_.topics) {
+    if (!is_absent(topic))
+      topics.erase(topic);
+    else if (sink_.store != nullptr && !requests_.of_topic(topic).empty())
+      topics.insert(topic);
+  }
   return topics;
 }
 
-// A topic without requests gets a report too, so that the command knows of it after the group's offsets have expired.
 Status SinkErasures::obey_for_former_topics() {
   const auto topics = former_topics();
   if (!topics) return requests_.empty() ? Status(Ok{}) : topics.error();
   Status status = Ok{};
   for (const std::string& topic : *topics) {
     Task task{{{sink_.name, topic, ops::former_topic_partition}}, requests_.of_topic(topic)};
-    std::erase_if(task.requests, std::not_fn(is_erasure));
-    if (task.requests.empty())
-      static_cast<void>(publish(task));
-    else if (Status obeyed = obey_task(task); !obeyed)
-      status = std::move(obeyed);
+    std::erase_if(task.requests, std::not_fn(deletes_rows_of_former_topic));
+    if (Status obeyed = obey_task(task); !obeyed) status = std::move(obeyed);
   }
   return status;
 }
 
+// A topic without requests gets a report too, so that the command knows of it once the group's offsets are gone.
 // Only the first line of an error is reported, since a database's details can quote a row.
 Status SinkErasures::obey_task(Task& task) {
+  if (task.requests.empty()) {
+    static_cast<void>(publish(task));
+    return Ok{};
+  }
   const Status erased = sink_.store == nullptr ? Ok{} : obey_in_tables(task);
   const std::string problem = erased || stop_ ? "" : erased.error().what.substr(0, erased.error().what.find('\n'));
   for (ops::SinkReport& report : task.reports) {
@@ -187,7 +196,7 @@ Status SinkErasures::obey_task(Task& task) {
 
 // The failure of an erasure does not hold up an undo, nor the reverse.
 Status SinkErasures::obey_in_tables(Task& task) {
-  const TableQuestion question = question_about(sink_, task.reports.front().topic);
+  const TableQuestion question = question_about(sink_, task.reports.front());
   for (ops::SinkReport& report : task.reports) {
     if (report.is_of_former_topic()) continue;
     report.table = question.present_table;

@@ -40,6 +40,7 @@ class SinkErasures final : public Erasures {
     return obeyed_[{report.topic, static_cast<std::int32_t>(report.partition)}];
   }
   Status obey_all(const RestoreRows& restore);
+  bool is_absent(const std::string& topic) const;
   bool answers_for_former_topics() const;
   Result<std::set<std::string>> former_topics();
   Status obey_for_former_topics();

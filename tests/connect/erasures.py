@@ -195,6 +195,47 @@ def a_sink_searches_the_tables_of_a_topic_that_it_has_left(world: Connectors, da
     assert tables() == [[2], [3, 4], [2, 3, 4], everyone]
 
 
+def a_sink_searches_the_tables_of_deleted_topics(world: Connectors, database: Database) -> None:
+    """One sink has no other topic. The other one is stopped at last, and then neither offsets nor members tell of the table."""
+    for topic in ('doors', 'gates'):
+        world.create(topic, 2)
+    world.produce('doors', [entry(0, CARD), entry(1, 'x', 'rtm/hall'), entry(2, 'y'), entry(3, 'z')])
+    world.produce('gates', [entry(4, CARD)])
+    worker = world.worker(sink(database, 'doors,gates', 'each') + sink(database, 'doors', 'only', table='entries')).start()
+
+    def tables() -> list[list[int]]:
+        return [numbers(database, table) for table in ('doors', 'entries', 'gates')]
+
+    world.expect(tables, [[0, 1, 2, 3], [0, 1, 2, 3], [4]])
+    world.run('topic', 'delete', 'doors', '--yes')
+    said = erase(world, 'doors', '--where', f'card={CARD}')
+    assert 'Erased 1 row from table entries of the sink only.' in said, said
+    assert tables() == [[1, 2, 3], [1, 2, 3], [4]]
+    erase(world, '*', '--where', 'site=rtm')
+    assert tables() == [[2, 3], [2, 3], [4]]
+
+    worker.process.stop()
+    said = erase(world, 'doors', '--where', 'card=y', '--wait', '1s', code=1)
+    assert 'the sink each may still have rows of doors: it is not running' in said, said
+
+
+def an_undo_reaches_the_table_of_a_topic_that_the_sink_has_left(world: Connectors, database: Database) -> None:
+    for topic in ('doors', 'gates'):
+        world.create(topic, **{'retention.ms': '-1'})
+        world.produce(topic, [entry(0, CARD)])
+    file = write_text(world.folder / 'old.csv', 'time,device,n\n2021-03-01T00:00:00Z,old,1\n')
+    words = 'import', file, '--site', 'ams', '--topic', 'doors', '--yes'
+    world.run(*words)
+    first = world.worker(sink(database, 'doors,gates', 'each')).start()
+    world.expect(lambda: numbers(database, 'doors'), [0, 1])
+    first.process.stop()
+    world.worker(sink(database, 'gates', 'each')).start()
+    world.produce('gates', [entry(2, 'x')])
+    world.expect(lambda: numbers(database, 'gates'), [0, 2])
+    world.run(*words, '--undo')
+    assert numbers(database, 'doors') == [0]
+
+
 def a_row_that_may_be_from_before_the_request_fails_the_erasure(world: Connectors, database: Database) -> None:
     """One clock was never set, and one is ahead. Then the owner renames the key's column."""
     world.create('doors')
@@ -390,6 +431,8 @@ ALL = [
     a_column_of_another_kind_confuses_no_values,
     former_tables_are_searched_and_what_has_vanished_is_named,
     a_sink_searches_the_tables_of_a_topic_that_it_has_left,
+    a_sink_searches_the_tables_of_deleted_topics,
+    an_undo_reaches_the_table_of_a_topic_that_the_sink_has_left,
     a_row_that_may_be_from_before_the_request_fails_the_erasure,
     a_wide_table_loses_its_row,
     a_sink_that_is_killed_while_it_erases_finishes_later,
