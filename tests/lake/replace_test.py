@@ -1,8 +1,12 @@
 """`edgelog import --replace` puts a file's rows in the place of the stored events, for every reader."""
 
+import http.client
+import http.server
 import json
 import re
 import shlex
+import ssl
+import threading
 import time
 
 from procs import write_text
@@ -18,6 +22,33 @@ HALL, LAMP, ATTIC = 'north/hall', 'north/hall/lamp', 'north/attic'
 
 def reading(key, hour, c):
     return timed(key, DAY + hour * 3_600_000 + 250, None, c=c, rh=40)
+
+
+class RacingCatalog(http.server.BaseHTTPRequestHandler):
+    """Passes requests on to the lake's catalog. Between a reader's look at the table and its first file, `race` runs.
+    The reader's next attempt is left alone."""
+
+    def do_GET(self):
+        shared = self.server
+        if '/view/' in self.path:
+            shared.is_due, shared.has_lost = not shared.has_lost, False
+        elif '/data/' in self.path and shared.is_due:
+            shared.is_due = False
+            shared.race()
+        connection = http.client.HTTPSConnection('localhost', shared.catalog_port, timeout=60, context=shared.tls)
+        connection.request('GET', self.path, headers=dict(self.headers))
+        answer = connection.getresponse()
+        body = answer.read()
+        connection.close()
+        if b'a file was replaced' in body:
+            shared.has_lost, shared.lost_races = True, shared.lost_races + 1
+        self.send_response(answer.status)
+        self.send_header('Content-Length', str(len(body)))
+        self.end_headers()
+        self.wfile.write(body)
+
+    def log_message(self, *_):
+        pass
 
 
 class Replace(UnionTest):
@@ -79,6 +110,24 @@ class Replace(UnionTest):
         lake.await_offer('climate')
         world.trim('climate')
         assert_all_have([20, 20, 69], [68, 68, 20])
+
+    def test_it_reads_the_lake_again_each_time_that_an_erasure_replaces_a_file_under_it(self):
+        world, attic = self.world, list(range(100, 120))
+        lake = self.archive([reading(HALL, 1, 68), reading(HALL, 3, 68), *(reading(ATTIC, 2, c) for c in attic)])
+        right = self.export('right.csv', '20 AS c, rh')
+        proxy = self.enterContext(http.server.HTTPServer(('127.0.0.1', 0), RacingCatalog))
+        proxy.catalog_port, proxy.tls = lake.port, ssl.create_default_context(cafile=world.log.authority.file)
+        proxy.is_due, proxy.has_lost, proxy.lost_races = False, False, 0
+        proxy.race = lambda: world.edgelog('erase', 'climate', '--where', f'c={attic.pop()}', '--yes')
+        threading.Thread(target=proxy.serve_forever, daemon=True).start()
+        self.addCleanup(proxy.shutdown)
+
+        words = 'import', right, '--site', 'north', '--topic', 'climate', '--replace', '--yes'
+        done = world.run(*words, EDGELOG_CATALOG=f'http://127.0.0.1:{proxy.server_port}')
+        self.assertEqual(done.returncode, 0, done.stdout + done.stderr)
+        self.assertGreater(proxy.lost_races, 1)
+        self.assertIn('c: now 68 to 68, mean 68, sum 136; then 20 to 20', done.stdout + done.stderr)
+        self.assertEqual(self.asked(), [(ATTIC, c) for c in attic] + [(HALL, 20)] * 2)
 
     def test_it_loses_no_field_and_brings_nobody_back(self):
         world = self.world
