@@ -336,6 +336,7 @@ Status Task::send() {
   uncommitted_.notes += TAKE(versions_->send(*publisher_));
   if (recomputer_->take_answered()) ++uncommitted_.notes;
   if (outbox.size() == 0) return Ok{};
+  chained_alarms_.spare(outbox.results, publisher_->client());
   TRY(publisher_->send(outbox));
   uncommitted_.results += outbox.results.size();
   uncommitted_.dead_letters += outbox.dead_letters.size();

@@ -13,6 +13,7 @@
 #include "streams/kafka/publisher.h"
 #include "streams/kafka/recomputer.h"
 #include "streams/kafka/table_feed.h"
+#include "streams/runtime/chained_alarms.h"
 #include "streams/runtime/progress.h"
 
 namespace edgelog::streams {
@@ -88,6 +89,7 @@ class Task {
   Lake lake_;
   UndoneList undone_;
   Retention retention_;
+  ChainedAlarms chained_alarms_{task_, undone_, stop_};
   std::optional<PastChanges> changes_;
   std::optional<Evaluator> evaluator_;
   std::optional<DoubtReports> doubts_;

@@ -221,6 +221,44 @@ class Erasures(live.TestCase):
             {'ams/back': {'edgelog.alarm'}, 'ams/front': {'edgelog.again'}},
         )
 
+    def test_an_erasure_raises_no_alarm_behind_other_queries_and_mutes_none(self):
+        """Badges are counted by reader, and a table gives their doors. The erasure finds one count open, and one closed."""
+        stage = self.stage
+        stage.topic('opened')
+        (stage.dir / 'readers.csv').write_text('reader,door\nams/r1,ams/front\nams/r2,ams/side\n')
+        usual = 'window = "1h"', 'start = "earliest"'
+
+        def write_queries(*waits: str) -> None:
+            stage.query('open', *COUNTS, *usual, *waits)
+            for counts in ('open', 'closed'):
+                sql = f"""SELECT key, 1 AS n FROM opened GROUP BY key HAVING count(*) >
+                    (SELECT total(n) FROM {counts} JOIN readers ON reader = {counts}.key WHERE door = opened.key)"""
+                lines = f'from.{counts}.n = "integer"', 'from.opened = {}', 'tables.readers = "readers.csv"', 'alarm = "No badge"'
+                stage.query(f'behind_{counts}', sql, *lines, *usual, *waits)
+
+        write_queries('wait = "3d"')
+        stage.query('closed', *COUNTS, *usual)
+        stage.query('few', 'SELECT key FROM open WHERE n < 2', 'from.open.n = "integer"', 'alarm = "Few"', usual[1])
+        for door in ('front', 'front', 'side', 'back'):
+            stage.send('opened', {}, TODAY - DAY, key=f'ams/{door}')
+        for reader, card in (('ams/r1', 7), ('ams/r1', 1), ('ams/r2', 2)):
+            self.enter(reader, TODAY - DAY, card)
+        instance = stage.start().await_ready()
+        found = {name: Marked(stage, name) for name in ('closed', 'behind_open', 'behind_closed', 'few')}
+        eventually(found.pop('closed').sums, {('ams/r1', TODAY - DAY): 2, ('ams/r2', TODAY - DAY): 1})
+        self.erase()
+        self.assertEqual(instance.stop(), 0)
+        write_queries()
+        instance.start()
+
+        def alarming(results: Marked) -> dict[str, bool]:
+            return {key: 'edgelog.alarm' in marks for (key, _), marks in zip(results.all(), results.marks, strict=True)}
+
+        doors = {'ams/front': False, 'ams/back': True}
+        wanted = {'behind_open': doors, 'behind_closed': doors, 'few': {'ams/r1': False, 'ams/r2': True}}
+        eventually(lambda: {name: set(alarming(one)) for name, one in found.items()}, {name: set(one) for name, one in wanted.items()})
+        self.assertEqual({name: alarming(one) for name, one in found.items()}, wanted)
+
     def test_a_late_door_whose_badge_is_erased_raises_no_alarm(self):
         """The query has the rows of the second window in memory, and reads the first from the log."""
         stage, times = self.stage, (TODAY - 9 * DAY, TODAY - DAY)
