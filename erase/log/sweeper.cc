@@ -101,10 +101,12 @@ Status Sweeper::sweep_lake(const std::string& topic, Finder& finder, Progress& p
 Status Sweeper::take_requests(const Topic& topic, Search& search) {
   std::uint64_t hash = fnv1a(as_text(topic.id));
   std::vector<lake::Request> fresh;
+  auto known = search.ids.begin();  // Both are sorted, which spares a search for each request.
   for (const auto& [id, request] : requests_) {
     if (!needs_sweep(request) || !may_name_records_of(topic.name, request)) continue;
     hash = fnv1a(id, hash);
-    if (!search.ids.contains(id)) fresh.push_back(request);
+    while (known != search.ids.end() && *known < id) ++known;
+    if (known == search.ids.end() || *known != id) fresh.push_back(request);
   }
   if (!fresh.empty()) {
     const auto erasures = TAKE(with_reach_in_log(cluster_, topic.name, fresh));

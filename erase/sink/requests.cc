@@ -26,23 +26,32 @@ bool may_tell_of_the_past(const LogReader& reader, const Record& record) {
 
 }  // namespace
 
+void Requests::take(const std::string& id, lake::Request request) {
+  const auto [entry, is_new] = requests_.try_emplace(id);
+  lake::Request& stored = entry->second;
+  if (!is_new) {
+    filters_.clear();
+    std::erase(by_topic_[stored.topic], &stored);
+  }
+  stored = std::move(request);
+  std::vector<const lake::Request*>& of_its_topic = by_topic_[stored.topic];
+  of_its_topic.insert(std::ranges::upper_bound(of_its_topic, stored.made, {}, &lake::Request::made), &stored);
+  if (const auto filter = filters_.find(stored.topic); filter != filters_.end()) filter->second.add(stored);
+  ++edition_;
+}
+
 // It lists all topics, since asking for this one by name would be a refusal in the audit trail for an older login.
 // What a restore has taken from the topic stays here: it was a request all the same.
 Status Requests::try_to_read_on() {
-  const ops::Reader::Visit take = [this](const ops::EventView& record) {
+  const ops::Reader::Visit visit = [this](const ops::EventView& record) {
     if (lake::is_reply_key(record.key())) return true;
-    if (auto request = lake::decode_request(record.key(), record.value(), WallMillis{record.time_ms})) {
-      const auto [entry, is_new] = requests_.insert_or_assign(std::string(record.key()), std::move(*request));
-      if (!is_new) filters_.clear();
-      if (const auto filter = filters_.find(entry->second.topic); filter != filters_.end())
-        filter->second.add(entry->second);
-      ++edition_;
-    }
+    if (auto request = lake::decode_request(record.key(), record.value(), WallMillis{record.time_ms}))
+      take(std::string(record.key()), std::move(*request));
     return true;
   };
   TRY(cluster_.refresh());
-  const Status read = follower_.read_on(take);
-  return read || read.error().code != Code::corrupt ? read : follower_.read_on(take);
+  const Status read = follower_.read_on(visit);
+  return read || read.error().code != Code::corrupt ? read : follower_.read_on(visit);
 }
 
 Status Requests::read_on() {
@@ -53,12 +62,9 @@ Status Requests::read_on() {
   return Ok{};
 }
 
-std::vector<const lake::Request*> Requests::of_topic(const std::string& topic) const {
-  std::vector<const lake::Request*> found;
-  for (const auto& [id, request] : requests_)
-    if (request.topic == topic) found.push_back(&request);
-  std::ranges::stable_sort(found, {}, &lake::Request::made);
-  return found;
+std::span<const lake::Request* const> Requests::of_topic(const std::string& topic) const {
+  const auto found = by_topic_.find(topic);
+  return found == by_topic_.end() ? std::span<const lake::Request* const>() : found->second;
 }
 
 void Requests::Filter::add(const lake::Request& request) {

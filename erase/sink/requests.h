@@ -3,6 +3,7 @@
 // erase` does in the log, so a sink skips what edgelog's readers hide. One thread.
 #include <map>
 #include <optional>
+#include <span>
 
 #include "common/rdkafka/reader.h"
 #include "connect/port/erasures.h"
@@ -21,8 +22,8 @@ class Requests {
   // Changes whenever the requests do.
   std::uint64_t edition() const { return edition_; }
   bool empty() const { return requests_.empty(); }
-  // The oldest first. They last as long as this object.
-  std::vector<const lake::Request*> of_topic(const std::string& topic) const;
+  // The oldest first. The requests last as long as this object, and the list until read_on().
+  std::span<const lake::Request* const> of_topic(const std::string& topic) const;
   // Forgets which offsets the requests cover, since the log may be a restored one.
   void doubt_offsets() { filters_.clear(); }
   Result<RecordSet> covered(const rdkafka::KafkaReader& reader, const std::vector<Record>& records);
@@ -37,6 +38,7 @@ class Requests {
 
     void add(const lake::Request& request);
   };
+  void take(const std::string& id, lake::Request request);
   Status try_to_read_on();
   Filter& filter_of(const std::string& topic);
   bool may_cover(const LogReader& reader, const Record& record);
@@ -46,6 +48,7 @@ class Requests {
   ops::Cluster& cluster_;
   ops::Follower follower_{cluster_, lake::erasures_topic};
   std::map<std::string, lake::Request> requests_;
+  std::map<std::string, std::vector<const lake::Request*>> by_topic_;
   std::uint64_t edition_ = 1;
   Instant current_until_{};
   std::map<std::string, Filter> filters_;

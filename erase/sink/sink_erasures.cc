@@ -41,9 +41,8 @@ Place note_place(const ops::SinkReport& report, const std::string& id) {
 void inherit_note(ops::SinkReport report, const std::string& id, std::map<Place, Stored>& notes) {
   const Place own = note_place(report, id);
   std::optional<Stored> inherited;
-  for (const Place& place : std::views::keys(notes)) {
-    if (place.topic != report.topic) continue;
-    report.partition = place.partition;
+  for (auto at = notes.lower_bound({report.topic, 0}); at != notes.end() && at->first.topic == report.topic; ++at) {
+    report.partition = at->first.partition;
     const auto noted = notes.find(note_place(report, id));
     if (noted == notes.end() || noted->second.next == 0) return;
     if (!inherited) inherited = noted->second;
@@ -99,6 +98,8 @@ void SinkErasures::restart() {
   requests_.doubt_offsets();
   obeyed_.clear();
   published_.clear();
+  notes_.reset();
+  written_topics_.reset();
   if (retry_at_ == never) tried_edition_ = 0;
 }
 
@@ -126,8 +127,7 @@ Status SinkErasures::obey_all(const RestoreRows& restore) {
   Status status = Ok{};
   for (auto& [topic, task] : tasks) {
     task.restore = restore;
-    task.requests = requests_.of_topic(topic);
-    std::erase_if(task.requests, std::not_fn(deletes_stored_rows));
+    std::ranges::copy_if(requests_.of_topic(topic), std::back_inserter(task.requests), deletes_stored_rows);
     if (task.requests.empty() && sink_.store == nullptr) continue;
     if (Status obeyed = obey_task(task); !obeyed) status = std::move(obeyed);
   }
@@ -147,8 +147,8 @@ bool SinkErasures::answers_for_former_topics() const {
 // Those that the sink has left, and deleted ones. The command goes by the group's offsets and by earlier reports, so it
 // also waits for a topic that went to another database.
 Result<std::set<std::string>> SinkErasures::former_topics() {
-  std::set<std::string> topics;
-  if (sink_.store != nullptr) topics = TAKE(written_topics(*sink_.store));
+  if (sink_.store != nullptr && !written_topics_) written_topics_ = TAKE(written_topics(*sink_.store));
+  std::set<std::string> topics = written_topics_.value_or(std::set<std::string>());
   const auto committed = TAKE(ops::read_offset_metadata(cluster_, std::string(lake::group_prefix) + sink_.name));
   for (const ops::OffsetMetadata& offset : committed)
     if (offset.text == text::database_sink_metadata) topics.insert(offset.topic);
@@ -166,8 +166,8 @@ Status SinkErasures::obey_for_former_topics() {
   if (!topics) return requests_.empty() ? Status(Ok{}) : topics.error();
   Status status = Ok{};
   for (const std::string& topic : *topics) {
-    Task task{{{sink_.name, topic, ops::former_topic_partition}}, requests_.of_topic(topic)};
-    std::erase_if(task.requests, std::not_fn(deletes_rows_of_former_topic));
+    Task task{{{sink_.name, topic, ops::former_topic_partition}}, {}};
+    std::ranges::copy_if(requests_.of_topic(topic), std::back_inserter(task.requests), deletes_rows_of_former_topic);
     if (Status obeyed = obey_task(task); !obeyed) status = std::move(obeyed);
   }
   return status;
@@ -180,18 +180,28 @@ Status SinkErasures::obey_task(Task& task) {
     static_cast<void>(publish(task));
     return Ok{};
   }
+  find_open(task);
   const Status erased = sink_.store == nullptr ? Ok{} : obey_in_tables(task);
+  if (!erased) notes_.reset();
   const std::string problem = erased || stop_ ? "" : erased.error().what.substr(0, erased.error().what.find('\n'));
   for (ops::SinkReport& report : task.reports) {
     report.is_busy = false;
     report.problem = problem;
     if (!erased) continue;
     ObeyedRequests& obeyed = obeyed_in(report);
-    for (const lake::Request* request : task.requests)
+    for (const lake::Request* request : task.open)
       if (!obeyed.contains(request->id)) obeyed[request->id].id = request->id;
   }
   const Status published = publish(task);
   return erased ? published : erased;
+}
+
+void SinkErasures::find_open(Task& task) {
+  std::vector<const ObeyedRequests*> of_partitions;
+  for (const ops::SinkReport& report : task.reports) of_partitions.push_back(&obeyed_in(report));
+  for (const lake::Request* request : task.requests)
+    if (!std::ranges::all_of(of_partitions, [&](const ObeyedRequests* one) { return one->contains(request->id); }))
+      task.open.push_back(request);
 }
 
 // The failure of an erasure does not hold up an undo, nor the reverse.
@@ -210,9 +220,9 @@ Status SinkErasures::obey_in_tables(Task& task) {
   if (task.tables.empty() && task.strays.empty() &&
       (found.is_present_owners || std::ranges::none_of(task.requests, spares_later_results)))
     return Ok{};
-  task.notes = TAKE(sink_.store->offsets());
+  if (!notes_) notes_ = TAKE(sink_.store->offsets());
   if (task.reports.front().is_of_former_topic())
-    for (const lake::Request* request : task.requests) inherit_note(task.reports.front(), request->id, task.notes);
+    for (const lake::Request* request : task.open) inherit_note(task.reports.front(), request->id, *notes_);
   const Status erased = erase(task, false);
   const Status undone = erase(task, true);
   return erased ? undone : erased;
@@ -223,13 +233,13 @@ std::vector<lake::Request> SinkErasures::take_due(const Task& task, bool undoes)
   const auto is_obeyed = [&](const ops::SinkReport& report, const std::string& id) {
     ObeyedRequests& obeyed = obeyed_in(report);
     if (obeyed.contains(id)) return true;
-    const auto noted = task.notes.find(note_place(report, id));
-    if (noted == task.notes.end() || noted->second.next == 0) return false;
+    const auto noted = notes_->find(note_place(report, id));
+    if (noted == notes_->end() || noted->second.next == 0) return false;
     (obeyed[id] = ops::decode_obeyed_request(noted->second.last_record)).id = id;
     return true;
   };
   std::vector<lake::Request> due;
-  for (const lake::Request* request : task.requests)
+  for (const lake::Request* request : task.open)
     if ((request->version == lake::undo_version) == undoes &&
         !std::ranges::all_of(task.reports, [&](const auto& report) { return is_obeyed(report, request->id); }))
       due.push_back(*request);
@@ -291,14 +301,16 @@ Status SinkErasures::note(Task& task, const std::vector<ops::ObeyedRequest>& obe
     for (const ops::SinkReport& report : task.reports) {
       const Place place = note_place(report, request.id);
       obeyed_in(report)[request.id] = request;
-      if (task.notes[place].next == 0) notes.push_back({place, 0, 1, ops::encode(request)});
+      if ((*notes_)[place].next == 0) notes.push_back({place, 0, 1, ops::encode(request)});
       request.rows = 0;
     }
   }
   if (!is_stored) return Ok{};
   for (const Advance& each : notes) TRY(sink_.store->begin_at(each.place, 0));
   const Outcome outcome = sink_.store->write({"", {}, "", {}, {}, notes});
-  return outcome.write_status == WriteStatus::written ? Status(Ok{}) : Error{Code::io, outcome.reason};
+  if (outcome.write_status != WriteStatus::written) return Error{Code::io, outcome.reason};
+  for (const Advance& each : notes) (*notes_)[each.place] = {1, each.last_record};
+  return Ok{};
 }
 
 Status SinkErasures::publish(const Task& task) {

@@ -1,6 +1,7 @@
 #pragma once
 // How a running sink obeys requests: README.md in this folder has the invariants. One thread.
 #include <atomic>
+#include <unordered_map>
 
 #include "erase/sink/requests.h"
 #include "erase/sink/table_eraser.h"
@@ -33,9 +34,9 @@ class SinkErasures final : public Erasures {
     std::vector<const lake::Request*> requests;
     RestoreRows restore = {};
     std::vector<SearchedTable> tables = {}, strays = {};
-    std::map<Place, Stored> notes = {};
+    std::vector<const lake::Request*> open = {};  // those of `requests` that are not known to be obeyed
   };
-  using ObeyedRequests = std::map<std::string, ops::ObeyedRequest>;  // by id
+  using ObeyedRequests = std::unordered_map<std::string, ops::ObeyedRequest>;  // by id
   ObeyedRequests& obeyed_in(const ops::SinkReport& report) {
     return obeyed_[{report.topic, static_cast<std::int32_t>(report.partition)}];
   }
@@ -45,6 +46,7 @@ class SinkErasures final : public Erasures {
   Result<std::set<std::string>> former_topics();
   Status obey_for_former_topics();
   Status obey_task(Task& task);
+  void find_open(Task& task);
   Status obey_in_tables(Task& task);
   std::vector<lake::Request> take_due(const Task& task, bool undoes);
   Status erase(Task& task, bool undoes);
@@ -62,6 +64,9 @@ class SinkErasures final : public Erasures {
   Instant read_at_{}, retry_at_ = never;
   Duration retry_pause_ = seconds(2);
   std::map<Place, ObeyedRequests> obeyed_;        // since the last restart
+  // The database has a row for each request, so these are read only after a restart or an error.
+  std::optional<std::map<Place, Stored>> notes_;
+  std::optional<std::set<std::string>> written_topics_;
   std::map<std::string, std::string> published_;  // reports by their keys
 };
 

@@ -69,18 +69,40 @@ std::string spec_json(Spec spec) {
   return json::Builder().integer("spec-id", spec_id(spec)).raw("fields", partition_fields_json(spec)).json();
 }
 
+// Appends the member as it stands within a JSON string.
+void append_erased(std::string& out, const std::string& id, const Erased& outcome) {
+  const auto needs_escape = [](char c) { return c < '0' || c > 'z' || c == '\\'; };
+  if (outcome.elsewhere.empty() && std::ranges::none_of(id, needs_escape)) {
+    out.append(R"(\")").append(id).append(outcome.complete ? R"(\":[true,{\"rows\":)" : R"(\":[false,{\"rows\":)");
+    out.append(fmt::format_int(outcome.rows).c_str()).append(R"(,\"elsewhere\":{}}])");
+    return;
+  }
+  const std::string member = json::quoted(
+      fmt::format("{}:[{},{}]", json::quoted(id), outcome.complete, encode(Reply{outcome.rows, outcome.elsewhere})));
+  out.append(member, 1, member.size() - 2);
+}
+
+// Each version repeats all requests, and an erasure writes a dozen versions. So this takes them in one pass.
+void add_erased(const std::map<std::string, Erased>& erased, json::Builder& properties) {
+  constexpr std::size_t usual_member_bytes = 64;
+  std::string text = "\"{";
+  text.reserve(usual_member_bytes * erased.size());
+  for (const auto& [id, outcome] : erased) {
+    if (text.back() != '{') text += ',';
+    append_erased(text, id, outcome);
+    if (outcome.missed_at_ms > 0) properties.text("edgelog.missed-at-ms." + id, std::to_string(outcome.missed_at_ms));
+  }
+  properties.raw("edgelog.erased", text.append("}\""));
+}
+
 std::string properties_json(const Metadata& metadata) {
-  json::Builder positions, erased;
+  json::Builder positions;
   for (const auto& [partition, at] : metadata.progress.positions)
     positions.raw(std::to_string(partition),
                   fmt::format("[{},{},{},{}]", at.next, at.last, static_cast<std::int64_t>(at.hash), at.epoch));
-  for (const auto& [id, outcome] : metadata.progress.erased)
-    erased.raw(id, fmt::format("[{},{}]", outcome.complete, encode(Reply{outcome.rows, outcome.elsewhere})));
   json::Builder properties;
   for (const auto& [partition, at] : metadata.progress.positions)
     if (!at.lost_reads.empty()) properties.text("edgelog.lost-reads." + std::to_string(partition), at.lost_reads);
-  for (const auto& [id, outcome] : metadata.progress.erased)
-    if (outcome.missed_at_ms > 0) properties.text("edgelog.missed-at-ms." + id, std::to_string(outcome.missed_at_ms));
   if (const auto retention = metadata.progress.own_retention_ms)
     properties.text("edgelog.retention-ms", std::to_string(*retention));
   for (const auto& [name, value] : {std::pair("edgelog.replaced-rows", metadata.progress.replaced_rows),
@@ -94,16 +116,16 @@ std::string properties_json(const Metadata& metadata) {
   if (metadata.progress.is_stopped) properties.text("edgelog.stopped", "true");
   if (metadata.progress.has_results) properties.text("edgelog.has-results", "true");
   // Before Iceberg 1.10, Spark's vectorized reader does not know the encoding DELTA_BINARY_PACKED of our times.
-  return properties.text("read.parquet.vectorization.enabled", "false")
+  properties.text("read.parquet.vectorization.enabled", "false")
       .text("edgelog.format", std::to_string(holds_current_results(metadata.columns) ? our_format : appending_format))
       .text("edgelog.version", std::to_string(metadata.version))
       .text("edgelog.writer", std::to_string(metadata.writer))
       .text("edgelog.clock-ms", std::to_string(metadata.clock.value()))
       .text("edgelog.age-ms", std::to_string(metadata.age_ms))
       .text("edgelog.missing-at-ms", std::to_string(metadata.progress.missing_at.value()))
-      .text("edgelog.positions", positions.json())
-      .text("edgelog.erased", erased.json())
-      .json();
+      .text("edgelog.positions", positions.json());
+  add_erased(metadata.progress.erased, properties);
+  return properties.json();
 }
 
 bool read_progress(JsonTree& tree, const JsonTree::Object& properties, Progress& progress) {

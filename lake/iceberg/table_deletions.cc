@@ -43,7 +43,13 @@ Status Table::sweep() {
 }
 
 Status Table::purge(WallMillis now) {
-  for (std::int64_t i = 0; i < versions_kept; ++i) TRY(publish(successor(now)));
+  for (std::int64_t i = 0; i < versions_kept; ++i) {
+    // A copy would cost time for each request on record. After an error, nobody uses this version any more (L3).
+    auto erased = std::exchange(metadata_.progress.erased, {});
+    Metadata next = successor(now);
+    next.progress.erased = std::move(erased);
+    TRY(publish(std::move(next)));
+  }
   TRY(sweep());
   if (!missing_.empty()) return Error{Code::not_found, folder_.url(missing_[0]) + " is missing; " + folder_.remedy()};
   ASSERT(!has_expired_files() && "L6: nothing that has expired is left when a request is answered");

@@ -36,7 +36,8 @@ std::string lacking_right() {
 void Inbox::forget() {
   topic_.start_again();
   in_log_.clear();
-  replies_.clear();
+  answered_.clear();
+  unanswered_.clear();
   description_.clear();
 }
 
@@ -52,14 +53,21 @@ Status Inbox::load_stored() {
 }
 
 Result<bool> Inbox::catch_up() {
-  const Status read = log_.follow(topic_, [this](const rdkafka::Record& record) {
-    take(record);
-    has_news_ = true;
-  });
+  const Status read = log_.follow(topic_, [this](const rdkafka::Record& record) { take(record); });
   if (!read && read.error().code == Code::denied) return Error{Code::io, lacking_right()};
   TRY(read);
-  if (has_news_) TRY(update_store());
+  TRY(update_store());
   return std::exchange(has_news_, false);
+}
+
+void Inbox::note_in_log(const std::string& id) {
+  in_log_.insert(id);
+  if (!answered_.contains(id)) unanswered_.insert(id);
+}
+
+void Inbox::note_reply(const std::string& id) {
+  answered_.insert(id);
+  unanswered_.erase(id);
 }
 
 void Inbox::take(const rdkafka::Record& record) {
@@ -67,13 +75,16 @@ void Inbox::take(const rdkafka::Record& record) {
   if (key == std::string(description_prefix) + lake_) {
     description_ = record.value.value_or("");
   } else if (is_reply_key(key)) {
-    replies_.insert(key);
+    if (const std::string id = key.substr(0, key.find('/')); key == reply_key(id, lake_)) note_reply(id);
   } else if (!record.value) {
     requests_.erase(key);
     in_log_.erase(key);
+    unanswered_.erase(key);
+    changed_.insert(key);
   } else if (auto request = decode_request(key, *record.value, WallMillis{record.at_ms})) {
     requests_.try_emplace(key, std::move(*request));
-    in_log_.insert(key);
+    note_in_log(key);
+    changed_.insert(key);
   } else {
     LOG(warning, "{}: offset {} of {} is no request that this release knows; ignoring it", lake_, record.offset,
         erasures_topic);
@@ -82,14 +93,16 @@ void Inbox::take(const rdkafka::Record& record) {
 
 // A tombstone in the log withdraws a request.
 Status Inbox::update_store() {
-  for (const auto& [id, request] : requests_) {
-    if (in_store_.contains(id)) continue;
-    TRY(store_request(store_, request, limits_));
-    in_store_.insert(id);
-  }
-  for (auto id = in_store_.begin(); id != in_store_.end();) {
-    if (!requests_.contains(*id)) TRY(store_.remove(request_key(*id), limits_));
-    id = requests_.contains(*id) ? std::next(id) : in_store_.erase(id);
+  has_news_ |= !changed_.empty();
+  for (auto id = changed_.begin(); id != changed_.end(); id = changed_.erase(id)) {
+    const auto request = requests_.find(*id);
+    if (request != requests_.end() && !in_store_.contains(*id)) {
+      TRY(store_request(store_, request->second, limits_));
+      in_store_.insert(*id);
+    } else if (request == requests_.end() && in_store_.contains(*id)) {
+      TRY(store_.remove(request_key(*id), limits_));
+      in_store_.erase(*id);
+    }
   }
   return Ok{};
 }
@@ -117,7 +130,7 @@ Status Inbox::reply(const std::string& id, Reply reply) {
   reply.copies = tables_set_aside(store_.url(), requests_[id].topic);
   std::ranges::move(copies, std::back_inserter(reply.copies));
   TRY(send(reply_key(id, lake_), encode(reply)));
-  replies_.insert(reply_key(id, lake_));
+  note_reply(id);
   LOG(info, "{}: request {} erased {} rows of {}", lake_, id, reply.rows, requests_[id].topic);
   return Ok{};
 }
@@ -132,7 +145,7 @@ Status Inbox::fill_log(const Description& description) {
     Request again = request;
     again.repeated = true;
     TRY(send(id, encode(again)));
-    in_log_.insert(id);
+    note_in_log(id);
   }
   const std::string json = encode(description);
   if (json != description_ || !writer_) TRY(send(std::string(description_prefix) + lake_, json));

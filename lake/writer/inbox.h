@@ -21,15 +21,14 @@ class Inbox {
 
   // Reads the requests that the lake has stored. Call it when this worker begins to write.
   Status load_stored();
-  // Reads every request that has been made by now, and stores it in the lake. True if there was news.
+  // Reads every request that has been made by now, and stores it in the lake. True if one was new or withdrawn.
   Result<bool> catch_up();
   // The next catch_up() reads from the start, because the log may be another one.
   void forget();
   const std::map<std::string, Request>& requests() const { return requests_; }
 
-  bool awaits_reply(const std::string& id) const {
-    return in_log_.contains(id) && !replies_.contains(reply_key(id, lake_));
-  }
+  // The ids of those in the log that this lake has not answered.
+  const std::set<std::string>& unanswered() const { return unanswered_; }
   Status reply(const std::string& id, Reply reply);
   // Writes the description and the requests that the log lacks, if their topic exists.
   Status fill_log(const Description& description);
@@ -38,6 +37,8 @@ class Inbox {
 
  private:
   void take(const rdkafka::Record& record);
+  void note_in_log(const std::string& id);
+  void note_reply(const std::string& id);
   Status update_store();
   Status send(const std::string& key, const std::string& value);
 
@@ -49,7 +50,8 @@ class Inbox {
   rdkafka::Follower topic_{erasures_topic, seconds(30), [this] { forget(); }};
   std::map<std::string, Request> requests_;
   std::set<std::string> in_log_, in_store_;       // Their ids.
-  std::set<std::string> replies_;                 // Their keys.
+  std::set<std::string> answered_, unanswered_;   // Likewise.
+  std::set<std::string> changed_;                 // Likewise, of those that the store has yet to get or to lose.
   std::string description_;                       // As the log has it.
   std::unique_ptr<rdkafka::KafkaWriter> writer_;  // It is open while its writes succeed.
   std::string denial_;

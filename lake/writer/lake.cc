@@ -222,10 +222,10 @@ void Lake::describe() {
     if (copy.has_table()) description.tables.push_back(name);
   for (const auto& [name, copy] : copies_) {
     const std::string cause = copy.problem().empty() ? copy.needs_person() : copy.problem();
-    const auto waits = [&](const auto& entry) {
-      return entry.second.topic == name && inbox_.awaits_reply(entry.first);
+    const auto is_for_table = [&](const auto& entry) {
+      return entry.second.topic == name && inbox_.unanswered().contains(entry.first);
     };
-    if (!cause.empty() && std::ranges::any_of(inbox_.requests(), waits)) description.problems[name] = cause;
+    if (!cause.empty() && std::ranges::any_of(inbox_.requests(), is_for_table)) description.problems[name] = cause;
   }
   const Status written = inbox_.fill_log(description);
   if (!written)

@@ -31,6 +31,21 @@ Reach with_late_events(Reach reach, const Request& request) {
   return reach;
 }
 
+// Finds what requests have done to a table. The ids have to ascend, which spares a search for each.
+class ErasedCursor {
+ public:
+  explicit ErasedCursor(const Progress& progress) : at_(progress.erased.begin()), end_(progress.erased.end()) {}
+
+  // Null for a request that the table has not obeyed.
+  const Erased* find(const std::string& id) {
+    while (at_ != end_ && at_->first < id) ++at_;
+    return at_ != end_ && at_->first == id ? &(at_++)->second : nullptr;
+  }
+
+ private:
+  std::map<std::string, Erased>::const_iterator at_, end_;
+};
+
 }  // namespace
 
 std::string TopicCopy::missed_rows() const {
@@ -57,9 +72,11 @@ std::string TopicCopy::missed_rows() const {
 Status TopicCopy::note_requests() {
   if (!std::exchange(requests_unseen_, false)) return Ok{};
   open_requests_.clear();
-  const auto& erased = table_->committed().erased;
-  for (const auto& [id, request] : around_.inbox.requests())
-    if (request.topic == topic_ && !(erased.contains(id) && erased.at(id).complete)) open_requests_[id];
+  ErasedCursor obeyed(table_->committed());
+  for (const auto& [id, request] : around_.inbox.requests()) {
+    if (request.topic != topic_) continue;
+    if (const Erased* const erased = obeyed.find(id); erased == nullptr || !erased->complete) open_requests_[id];
+  }
   if (open_requests_.empty() || end_offsets_at_start_.empty()) return Ok{};
   const auto marks = TAKE(around_.log.high_watermarks(topic_));
   for (auto& [id, awaited] : open_requests_) {
@@ -98,14 +115,15 @@ Status TopicCopy::obey_requests() {
   std::optional<std::int64_t> first_arrival_ms;
   std::int64_t first_event_ms = INT64_MAX;
   std::vector<Erasure> erasures;
+  ErasedCursor obeyed(table_->committed());
+  const bool has_rows = table_->table().metadata().totals().rows > 0;
   for (const auto& [id, request] : around_.inbox.requests()) {
     if (request.topic != topic_) continue;
     if (!first_arrival_ms) {
       first_arrival_ms = earliest_ms(fixed::arrival_time);
       first_event_ms = earliest_ms(fixed::event_time);
     }
-    const bool is_new = !table_->committed().erased.contains(id);
-    const bool has_rows = table_->table().metadata().totals().rows > 0;
+    const bool is_new = obeyed.find(id) == nullptr;
     const bool needs_reach =
         may_reach_waiting_rows(request, *first_arrival_ms) || (is_new && request.repeated && has_rows);
     const bool may_name_import = first_event_ms <= request.made.value();
@@ -122,8 +140,10 @@ Status TopicCopy::obey_requests() {
 Status TopicCopy::answer_requests() {
   answer_at_ = never;
   std::map<std::string, Reply> replies;
-  for (const auto& [id, erased] : table_->committed().erased)
-    if (erased.complete && around_.inbox.awaits_reply(id)) replies[id] = {erased.rows, erased.elsewhere};
+  const auto& obeyed = table_->committed().erased;
+  for (const std::string& id : around_.inbox.unanswered())
+    if (const auto erased = obeyed.find(id); erased != obeyed.end() && erased->second.complete)
+      replies[id] = {erased->second.rows, erased->second.elsewhere};
   if (replies.empty() && !has_unpurged_erasure_) return Ok{};
   if (!kept_versions_.empty() &&
       !around_.bucket.remove_old_versions(table_->table().folder().key(""), around_.limits)) {
