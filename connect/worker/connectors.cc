@@ -67,7 +67,7 @@ std::unique_ptr<Erasures> make_erasures(const KafkaSettings& kafka, const SinkCo
   const auto without_store = config.format == "json" ? webhook : time_series;
   return std::make_unique<SinkErasures>(
       ErasingSink{config.name, config.topics, store == nullptr ? without_store : own_table, store, config.table,
-                  config.latest, config.unwrap},
+                  config.latest, config.unwrap, config.database.url},
       *login, reader, stop);
 }
 

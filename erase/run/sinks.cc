@@ -12,6 +12,7 @@
 #include "ops/adapters/terminal.h"
 #include "ops/kafka/follower.h"
 #include "ops/kafka/groups.h"
+#include "ops/kafka/sink_databases.h"
 #include "ops/model/announcements.h"
 #include "ops/model/format.h"
 
@@ -51,6 +52,8 @@ class SinkStore final : public Store {
     Instant busy_at = io::boottime_now();
   };
 
+  void note_database(const SinkDatabase& database);
+  void add_former_databases(Outcome& outcome) const;
   Status read_reports();
   Status find_sinks(Outcome& outcome);
   Status wait(Outcome& outcome);
@@ -80,6 +83,8 @@ class SinkStore final : public Store {
   std::vector<Worker> workers_;
   std::vector<Group> groups_;
   std::map<std::string, SinkReport> reports_;  // by their keys
+  // By sink and topic. The last one is the present one.
+  std::map<std::pair<std::string, std::string>, std::vector<std::string>> databases_;
   std::vector<Awaited> awaited_;
 };
 
@@ -89,9 +94,25 @@ std::vector<lake::Request> SinkStore::requests_of(const std::string& topic) cons
   return requests;
 }
 
+void SinkStore::note_database(const SinkDatabase& database) {
+  constexpr std::size_t urls_max = 100;
+  if (databases_.size() >= sink_reports_max || !std::ranges::contains(topics_, database.topic)) return;
+  std::vector<std::string>& urls = databases_[{database.sink, database.topic}];
+  std::erase(urls, database.url);
+  if (urls.size() < urls_max) urls.push_back(database.url);
+}
+
+void SinkStore::add_former_databases(Outcome& outcome) const {
+  for (const auto& [copy, urls] : databases_)
+    for (const std::string& url : std::span(urls).first(urls.size() - 1))
+      outcome.add_step(fmt::format("{} to {}", copied_by(copy.first, copy.second), url),
+                       "it now has another `database`, so delete the rows there yourself");
+}
+
 Status SinkStore::read_reports() {
   const Reader::Visit take = [this](const EventView& record) {
     announcements_.add(record);
+    if (const auto database = sink_database_in(record)) note_database(*database);
     const auto report = sink_report_in(record);
     if (report && reports_.size() < sink_reports_max && std::ranges::count(topics_, report->topic) > 0)
       reports_.insert_or_assign(key_of(*report), *report);
@@ -296,6 +317,7 @@ Status SinkStore::obey(Outcome& outcome) {
   if (act_.is_erasure()) topics_.append_range(unnamed_letter_topics(act_));
   for (const Status& step : {refreshed, find_sinks(outcome), wait(outcome)})
     if (!step) outcome.failures.push_back("a sink may have been overlooked: " + step.error().what);
+  add_former_databases(outcome);
   return Ok{};
 }
 

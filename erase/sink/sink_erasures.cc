@@ -12,8 +12,10 @@
 #include "erase/request/versions.h"
 #include "erase/sink/renamed_rows.h"
 #include "ops/kafka/groups.h"
+#include "ops/kafka/sink_databases.h"
 #include "ops/kafka/table_writer.h"
 #include "ops/kafka/workers.h"
+#include "ops/model/announcements.h"
 
 namespace edgelog::connect {
 namespace {
@@ -324,6 +326,9 @@ Status SinkErasures::publish(const Task& task) {
     if (std::string value = encode(report); published_[key_of(report)] != value)
       changed[key_of(report)] = std::move(value);
   }
+  const ops::SinkDatabase database{sink_.name, task.reports.front().topic, ops::url_without_secrets(sink_.url)};
+  if (sink_.store != nullptr && !task.reports.front().is_of_former_topic() && !published_.contains(key_of(database)))
+    changed[key_of(database)] = encode(database);
   if (changed.empty()) return Ok{};
   TRY(ops::ensure_workers_topic(cluster_));
   ops::TableWriter writer(cluster_, ops::workers_topic);

@@ -15,6 +15,7 @@ struct ErasingSink {
   TableStore* store = nullptr;  // of a database sink
   std::string table = {};       // empty: each topic has a table of its name
   bool is_latest = false, is_wrapped = false;
+  std::string url = {};  // of its database
 };
 
 class SinkErasures final : public Erasures {

@@ -47,3 +47,16 @@ def test_a_topic_that_went_to_another_database_is_listed(world: Connectors) -> N
     world.expect(lambda: numbers(present, 'gates'), [0])
     assert 'so delete the rows in its former one' in erase(world, 'doors', '--where', f'card={CARD}')
     assert [numbers(former, 'doors'), numbers(present, 'gates')] == [[0], [0]]
+
+
+def test_a_sinks_former_database_is_listed(world: Connectors) -> None:
+    former, present = SqliteFile(world.folder / 'former.db'), SqliteFile(world.folder / 'present.db')
+    world.create('doors')
+    world.produce('doors', [entry(0, CARD)])
+    for database in (present, former, present):
+        worker = world.worker(sink(database, 'doors', 'db')).start()
+        world.expect(lambda database=database: numbers(database, 'doors'), [0])
+        said = erase(world, 'doors', '--where', 'card=other')
+        worker.process.stop()
+    assert f'What the sink db has copied of doors to {former.url}: it now has another' in said, said
+    assert f'to {present.url}' not in said, said
