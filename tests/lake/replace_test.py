@@ -95,7 +95,10 @@ class Replace(UnionTest):
         third_ms = DAY + 3 * 3_600_000
         where = f"key = 'north/hall' AND time_ms < {third_ms} OR key = 'north/attic' AND time_ms > {third_ms}"
         right = self.export('right.csv', '(c - 32) * 5 / 9.0 AS c, rh', where)
-        self.assertIn('c: now 68 to 68, mean 68, sum 204; then 20 to 20', self.replace(right, '--dry-run').stdout)
+        preview = self.replace(right, '--dry-run').stdout
+        self.assertIn('c: now 68 to 68, mean 68, sum 204; then 20 to 20', preview)
+        self.assertRegex(preview, 'Alarms, .* skip imports')
+        self.assertRegex(preview, r'those with `alarm` or previous\(\) skip it: .*days')
         self.assertEqual(self.replace(right).returncode, 2)  # Nobody has agreed.
         self.assert_replaces(right)
         assert_all_have([20, 20, 68], [68, 68, 20])

@@ -344,7 +344,8 @@ class Erasures(live.TestCase):
         self.stage.start()
         found = self.stage.results('rents')
         eventually(lambda: found.values('n'), [10])
-        self.edgelog('erase', 't', '--where', 'key=ams/1', '--yes')
+        said = self.edgelog('erase', 't', '--where', 'key=ams/1', '--yes').stdout
+        self.assertIn('file that is a lookup table of rents: remove it from that file', said)
         self.assertEqual(self.shown('rents'), [])
         self.enter('ams/1', now(), 1)
         eventually(lambda: found.values('n'), [10, 10])
