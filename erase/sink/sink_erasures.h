@@ -64,7 +64,7 @@ class SinkErasures final : public Erasures {
   std::uint64_t tried_edition_ = 0;
   Instant read_at_{}, retry_at_ = never;
   Duration retry_pause_ = seconds(2);
-  std::map<Place, ObeyedRequests> obeyed_;        // since the last restart
+  std::map<Place, ObeyedRequests> obeyed_;  // since the last restart
   // The database has a row for each request, so these are read only after a restart or an error.
   std::optional<std::map<Place, Stored>> notes_;
   std::optional<std::set<std::string>> written_topics_;

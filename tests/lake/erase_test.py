@@ -85,7 +85,9 @@ class Erase(UnionTest):
         world.edgelog('topic', 'create', 'edgelog.pipeline', '--partitions', '1', '--compact', '--if-absent')
         for topic in ('climate', 'doors'):  # the export of a building that leaves
             exported = world.edgelog('consume', topic, '--key', 'north', '--from', '2000-01-01', '--json').splitlines()
-            counted = world.edgelog('query', f"SELECT count(*) AS n FROM {topic} WHERE site = 'north'", '--from', '2000-01-01', '--json')
+            counted = world.edgelog(
+                'query', f"SELECT count(*) AS n FROM {topic} WHERE site = 'north'", '--from', '2000-01-01', '--json'
+            )
             self.assertEqual(([json.loads(line)['key'] for line in exported], json.loads(counted)), (keys[:3], {'n': 3}))
         self.assertIn('devices.csv', self.erase('--where', 'key=north/flat-2'))
         self.assert_readers_find([2, 3])

@@ -256,7 +256,9 @@ class Erasures(live.TestCase):
 
         doors = {'ams/front': False, 'ams/back': True}
         wanted = {'behind_open': doors, 'behind_closed': doors, 'few': {'ams/r1': False, 'ams/r2': True}}
-        eventually(lambda: {name: set(alarming(one)) for name, one in found.items()}, {name: set(one) for name, one in wanted.items()})
+        eventually(
+            lambda: {name: set(alarming(one)) for name, one in found.items()}, {name: set(one) for name, one in wanted.items()}
+        )
         self.assertEqual({name: alarming(one) for name, one in found.items()}, wanted)
 
     def test_a_late_door_whose_badge_is_erased_raises_no_alarm(self):
