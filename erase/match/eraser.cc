@@ -66,10 +66,10 @@ bool Eraser::is_from_before(const Erasure& erasure, const Rows& rows, std::size_
   if (span.open_from && time_ms >= span.open_from->value() && results_.is_replaceable(rows, row))
     return erasure.reach.has_written(rows, row);
   if (erasure.reach.has(rows, row)) return true;
-  // Offsets say nothing of an import or a refill, which may bring the same past again.
-  if (time_ms <= request.made.value() &&
-      (results_.has_import_header(rows, row) || results_.has_refill_header(rows, row)))
-    return true;
+  // Offsets say nothing of an import or a refill, which may bring the same past again. A refill keeps its arrival time.
+  const bool is_earlier_refill = results_.has_refill_header(rows, row) &&
+                                 rows.cell(fixed::arrival_time, row).value_or(0) / 1000 <= request.made.value();
+  if (time_ms <= request.made.value() && (is_earlier_refill || results_.has_import_header(rows, row))) return true;
   // Nor of a result: it may be computed at any time, and into a topic that was restored or created again.
   const WallMillis until{request.made.value() + (span.open_from ? 0 : span.back_ms)};
   return is_result && Reach{.arrived_by = until}.has(rows, row);
@@ -102,8 +102,7 @@ bool Eraser::is_replaced(const Erasure& erasure, std::size_t term, const Rows& r
   if (!time_us || *time_us / 1000 < from.value() || *time_us / 1000 >= to.value()) return false;
   const auto arrival_us = rows.cell(fixed::arrival_time, row);  // A sink's table may lack it, also for the new rows.
   if (arrival_us && *arrival_us / 1000 <= erasure.request.made.value()) return true;
-  return !results_.has_import_header(rows, row) &&
-         (erasure.reach.has(rows, row) || results_.has_refill_header(rows, row));
+  return !results_.has_import_header(rows, row) && erasure.reach.has(rows, row);
 }
 
 void Eraser::note(Finding finding, const Rows& rows, std::vector<Finding>& findings) const {

@@ -25,3 +25,9 @@ class Refilled(LakeTest):
         self.send('doors', [entry(2, 'p1', 300, **refilled), entry(3, 'p2', 300, **refilled), entry(4, 'p1', -1, **refilled)])
         self.world.wait(lambda: self.total('doors') >= 3, 'the refill')
         self.assertEqual(self.values('doors'), [1, 3, 4])
+
+        # It happened before the request, but reached its site afterwards.
+        late = {'edgelog.refill': '1:8', 'edgelog.clock': 'ok', 'edgelog.time': str(int(time.time() - 600) * 1000)}
+        self.send('doors', [entry(5, 'p1', -1, headers=late, partition=0), entry(6, 'p2', 0, partition=0)])
+        self.world.wait(lambda: 6 in self.values('doors'), 'the late events')
+        self.assertEqual(self.values('doors'), [1, 3, 4, 5, 6])

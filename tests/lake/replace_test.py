@@ -132,6 +132,16 @@ class Replace(UnionTest):
         self.assertIn('c: now 68 to 68, mean 68, sum 136; then 20 to 20', done.stdout + done.stderr)
         self.assertEqual(self.asked(), [(ATTIC, c) for c in attic] + [(HALL, 20)] * 2)
 
+    def test_an_event_that_arrived_after_it_stays_when_its_site_refills_it(self):
+        world = self.world
+        lake = self.archive([reading(HALL, 1, 68), reading(HALL, 3, 68)])
+        self.assert_replaces(self.export('right.csv', '20 AS c, rh'))
+        late = timed(HALL, DAY + 2 * 3_600_000, int(time.time() * 1000), c=21, rh=40)
+        world.produce('climate', [late | {'headers': [*late['headers'], ('edgelog.refill', '1:9')]}])
+        lake.catch_up('climate')
+        world.trim('climate')
+        self.assertEqual(self.asked(), [(HALL, 20), (HALL, 20), (HALL, 21)])
+
     def test_it_loses_no_field_and_brings_nobody_back(self):
         world = self.world
         world.produce('climate', [reading(HALL, 1, 68), reading(HALL, 2, 77)])
