@@ -5,6 +5,7 @@ import ctypes
 import ctypes.util
 import functools
 import re
+import sqlite3
 import zlib
 
 import pytest
@@ -133,6 +134,10 @@ class ErasedBytes(UnionTest):
         }
         self.assertEqual([line for line in lines.values() if line not in said], [])
         self.assertEqual(self.cards_in_tables(), [[KEPT]] * 3)
+        # The row of the open window goes with its query's correction, which may follow the sink's own checkpoint.
+        self.assertRegex(said, 'files for table results .*wal_checkpoint')
+        with contextlib.closing(sqlite3.connect(self.sink.database, timeout=60)) as database:
+            self.assertEqual(database.execute('PRAGMA wal_checkpoint(TRUNCATE)').fetchone()[0], 0)
         self.assertEqual({kind: files for kind, files in self.places_of(ERASED).items() if kind not in lines}, {})
 
         for topic in re.findall(r'in the log of ([\w.-]+),.*until retention', said):
