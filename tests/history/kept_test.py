@@ -129,7 +129,7 @@ def test_a_tariff_a_building_and_a_tenant_leave_and_outlast_a_restore():
         step('back_up'),
         step('erase_former_price', which=0, kill='streams'),
         step('building_leaves', site='nyc', kill='log'),
-        step('read_meters', meters=('ams/flat-2', 'ams/flat-20'), when='2d 00:30'),
+        step('read_meters', meters=('nyc/flat-2', 'ams/flat-20'), when='2d 00:30'),  # It counts, also when it is resent.
         step('erase_former_tenant', tenant='Alder', kill='command'),
         step('restore'),
     )
