@@ -40,6 +40,7 @@ struct QueryProgress {
   std::int64_t obeyed = INT64_MAX, stale_at = -1, began = INT64_MAX;
   StalePeriod stale = {}, uncorrected = {};
   bool is_dirty = false, is_outdated = false, has_windows = false, joins = false, has_instance = false;
+  bool has_joined_erased_row = false;
   TopicNames tables = {};
   std::vector<Position> positions = {};
 
@@ -50,6 +51,7 @@ struct QueryProgress {
     stale_at = std::max(stale_at, stored.integer("stale_at"));
     began = std::min(began, stored.integer("began"));
     is_dirty |= stored.has("dirty");
+    has_joined_erased_row |= stored.has("joined_until");
     is_outdated |= !stored.has("rules");
     has_windows = stored.text("windows") != "none";
     joins = stored.has("tables");
@@ -212,11 +214,22 @@ class QueryWait {
     return remaining_obstacle(query, goal);
   }
 
+  bool names_table_of(const AwaitedQuery& query) const {
+    return std::ranges::any_of(withdrawal_.topics, [&](const std::string& topic) {
+      return query.progress.tables.contains(topic) || topic == tables_topic_of(query.link.name);
+    });
+  }
+
   std::string remaining_obstacle(const AwaitedQuery& query, const Goal& goal) const {
     if (goal.obeyed > 0 && recomputed_.empty() && !query.progress.uncorrected.empty())
       return std::string(
           "the rows that its lookup tables had are not known; run the `edgelog recompute` that `edgelog status` shows, "
           "and repeat this command");
+    if (query.progress.has_joined_erased_row && names_table_of(query))
+      return fmt::format(
+          "they may rest on erased rows of its lookup tables; run `edgelog recompute {} --from start`, and repeat this "
+          "command",
+          query.link.name);
     return std::string(goal.awaits_lake ? "it waits for a lake to obey; repeat this command once that lake runs" : "");
   }
 

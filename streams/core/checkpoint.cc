@@ -10,7 +10,7 @@
 namespace edgelog::streams {
 namespace {
 
-constexpr std::array<std::pair<std::string_view, std::int64_t Checkpoint::*>, 43> checkpoint_numbers{{
+constexpr std::array<std::pair<std::string_view, std::int64_t Checkpoint::*>, 44> checkpoint_numbers{{
     {"back", &Checkpoint::back},
     {"origin", &Checkpoint::origin},
     {"from", &Checkpoint::from},
@@ -50,6 +50,7 @@ constexpr std::array<std::pair<std::string_view, std::int64_t Checkpoint::*>, 43
     {"stale_from", &Checkpoint::stale_from},
     {"stale_to", &Checkpoint::stale_to},
     {"stale_at", &Checkpoint::stale_at},
+    {"joined_until", &Checkpoint::joined_until},
     {"replayed", &Checkpoint::replayed},
     {"erased_until", &Checkpoint::erased_until},
     {"unknown_from", &Checkpoint::unknown_from},

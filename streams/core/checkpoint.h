@@ -55,6 +55,7 @@ struct Checkpoint {
   std::int64_t obeyed = 0;                  // The results reflect all entries before this offset.
   Millis stale_from = 0, stale_to = 0;      // Results with these times could not be computed again.
   std::int64_t stale_at = 0;                // where the list ended when that last happened
+  Millis joined_until = no_time;            // Earlier windows may have joined a table's row that is now erased.
   std::string tables = {};                  // the topic of each table, or nothing for a file, each followed by a comma
   Millis erased_until = no_time;            // With `alarm`: the open windows before this one have lost erased records.
   Millis unknown_from = 0, unknown_to = 0;  // These windows lack a correction, since their tables are not known.

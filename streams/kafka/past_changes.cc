@@ -45,6 +45,7 @@ PastChanges::PastChanges(const Assignment& task, UndoneList& list, bool uses_pre
     obeyed_ = std::max(obeyed_, checkpoint.obeyed);
     stale_ = hull_of(stale_, {checkpoint.stale_from, checkpoint.stale_to});
     stale_at_ = std::max(stale_at_, checkpoint.stale_at);
+    joined_until_ = std::max(joined_until_, checkpoint.joined_until);
   }
   if (is_new) taken_ = obeyed_ = list.position();
   if (is_working()) recent_until_ = io::boottime_now() + command_wait_max;
@@ -62,6 +63,15 @@ void PastChanges::note_stale(Range times) {
   if (times.empty()) return;
   stale_ = hull_of(stale_, {std::max<Millis>(times.from, 0), times.to});
   stale_at_ = list_.position();
+}
+
+// The correction notes again each window that it cannot compute.
+void PastChanges::note_recomputed(Range windows, Earlier earlier) {
+  if ((earlier == Earlier::none || windows.from <= stale_.from) && windows.to >= stale_.to) stale_ = {};
+  if (joined_until_ == no_time || windows.to < joined_until_) return;
+  joined_until_ = std::min(joined_until_, windows.from);
+  if (earlier == Earlier::fixed) note_stale({0, joined_until_});
+  if (earlier != Earlier::computable) joined_until_ = no_time;
 }
 
 void PastChanges::withdraw(Engine& engine, Range times) {
@@ -118,11 +128,14 @@ Status PastChanges::take_entry(Engine& engine, UndoneList::Change& change) {
     return Ok{};
   }
   needs_restart_ |= uses_previous_ && change.topic == query_.to;
-  // Nothing tells which results have joined a table's row.
+  // Nothing tells which results have joined a table's row. The whole past is only computed again after a preview.
   if (std::ranges::count(query_.tables, change.topic, &TableSpec::topic) > 0 ||
       change.topic == ops::tables_topic_of(query_.name)) {
     needs_restart_ = true;
-    note_stale(until_now(0));
+    if (query_.windows && !uses_previous_)
+      joined_until_ = engine.open();
+    else
+      note_stale(until_now(0));
   }
   return take_places(engine, change);
 }
@@ -145,6 +158,7 @@ void PastChanges::stamp(Checkpoint& checkpoint) const {
   checkpoint.stale_from = stale_.from;
   checkpoint.stale_to = stale_.to;
   checkpoint.stale_at = stale_at_;
+  checkpoint.joined_until = joined_until_;
   checkpoint.tables = table_topics(query_);
 }
 

@@ -47,6 +47,9 @@ class PastChanges {
   bool is_recent() const;
   // Results with these times stay as they are, although they may rest on what was taken back.
   void note_stale(Range times);
+  // `edgelog recompute` has named these windows. `earlier` says whether it could also name those before them.
+  enum class Earlier : std::uint8_t { none, computable, fixed };
+  void note_recomputed(Range windows, Earlier earlier);
   // The next commit completes the work on all entries that are taken.
   void finish() { obeyed_ = taken_; }
   void stamp(Checkpoint& checkpoint) const;
@@ -70,6 +73,7 @@ class PastChanges {
   std::int64_t taken_ = 0, obeyed_ = 0;       // the next offsets of the list
   Range stale_;
   std::int64_t stale_at_ = 0;
+  Millis joined_until_ = no_time;
   bool needs_restart_ = false;
   Instant recent_until_{};
 };

@@ -171,6 +171,14 @@ Status Recomputer::check_windows(const Plan& plan) const {
                   time_text(unknown.all().back().to), parts_.versions.flags_for(closed))};
 }
 
+Result<PastChanges::Earlier> Recomputer::windows_before(Millis window) const {
+  using enum PastChanges::Earlier;
+  if (window <= query_.windows.first_containing(std::max<Millis>(query_.start, 0))) return none;
+  const Status checked = check_windows({.windows = {query_.windows.first_containing(window - 1), window}});
+  if (!checked && checked.error().code != Code::invalid) return checked.error();
+  return checked ? computable : fixed;
+}
+
 Result<Recomputer::Plan> Recomputer::plan_for(const ops::RecomputeRequest& request) const {
   if (!query_.windows || parts_.select.uses_previous())
     return Error{
@@ -221,6 +229,8 @@ Result<bool> Recomputer::follow() {
     preview_ = std::make_unique<Preview>(parts_, request.id, std::move(*plan));
     return false;
   }
+  const auto earlier = TAKE(windows_before(plan->windows.from));
+  parts_.changes.note_recomputed(plan->windows, earlier);
   TRY(parts_.versions.backdate(plan->windows, plan->backdating));
   parts_.engine.recompute_windows(plan->windows);
   TRY(answer({.id = request.id, .seal = plan->seal}));

@@ -35,8 +35,8 @@ class Recomputer {
  private:
   struct Plan {
     Range windows;  // also the open ones
-    TableVersions::Backdating backdating;
-    std::string seal;
+    TableVersions::Backdating backdating = {};
+    std::string seal = {};
   };
   class Preview;
 
@@ -44,6 +44,7 @@ class Recomputer {
   Result<Plan> plan_for(const ops::RecomputeRequest& request) const;
   Status add_backdated(const std::string& table, Plan& plan) const;
   Status check_windows(const Plan& plan) const;
+  Result<PastChanges::Earlier> windows_before(Millis window) const;
   Status answer(const ops::RecomputeAnswer& answer);
 
   const Parts parts_;

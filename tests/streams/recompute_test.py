@@ -305,10 +305,15 @@ class Versions(live.TestCase):
         eventually(lambda: self.stage.flush() or self.stored_tenants(), ['Alder', 'Birch', 'Cedar', 'Hazel'])
         self.use('rio/1', DAYS[1] + HOUR)
         eventually(self.found.sums, self.wanted | bills(('Birch', 1, 2)))
-        said = self.edgelog('erase', 'edgelog.tables.bills', '--where', 'row.tenant=Birch', '--yes')
+        erase = 'erase', 'edgelog.tables.bills', '--where', 'row.tenant=Birch', '--yes'
+        self.assertIn('`edgelog recompute bills --from start`', self.edgelog(*erase, code=1))
         self.assertEqual(self.stored_tenants(), ['Alder', 'Cedar', 'Hazel'])
-        self.assertIn('Results of the query bills', said)
-        self.edgelog('erase', 'rooms', '--where', 'tenant=Alder', '--yes')
+        self.recompute('--from', '1d', '--yes')
+        self.edgelog(*erase, code=1)
+        self.recompute('--from', 'start', '--yes')
+        self.assertIn('The query bills is up to date', self.edgelog(*erase))
+        self.assertNotIn('Birch', self.edgelog('consume', 'bills', '--from', 'start'))
+        self.edgelog('erase', 'rooms', '--where', 'tenant=Alder', '--yes', code=1)
         self.assertEqual(self.stored_tenants(), ['Cedar', 'Hazel'])
 
     def test_an_sqlite_table_gets_back_its_twin_rows_and_its_exact_values(self):

@@ -2,12 +2,10 @@
 
 import json
 import re
-from functools import partial
 
-from tests.history.acts.common import MISHAPS, REQUESTS, act, days_ago, interrupt, ready_for_command, require
+from tests.history.acts.common import MISHAPS, REQUESTS, act, interrupt, ready_for_command, require
 from tests.history.acts.erasures import named_by
 from tests.history.acts.folders import apply
-from tests.history.acts.tables import recompute
 from tests.history.folder import JOINING
 from tests.history.model import FIRST_SITES, FOREVER, Erasure
 from tests.history.readers import event_row, expect_gone, settle
@@ -34,19 +32,23 @@ def logged_prices(world):
     return {(site, json.loads(value)['cents']) for site, value, _ in world.read('prices')}
 
 
+def recompute_whole_past(world):
+    for name in query_names(world):
+        world.performs('recompute', name, '--from', 'start', '--yes')
+
+
 def erase_rows(world, words, column, rows, kill):
-    """Their results stay until the operator recomputes them."""
+    """The command fails until the operator has recomputed the results."""
     words = 'erase', *words, '--root', world.root
     interrupt(world, words, kill, REQUESTS)
+    first = world.attempt(*words, '--yes')
+    is_named = first.code == 1 and all(f'`edgelog recompute {name} --from start`' in first.text for name in query_names(world))
+    expect(is_named, "an erasure of a table's rows fails while results may have them", first.text)
+    recompute_whole_past(world)
+    world.repeat_after_restore(recompute_whole_past)
     done = world.performs(*words, '--yes')
-    is_named = all(f'Results of the query {name} ' in done.text for name in query_names(world))
-    expect(is_named, "an erasure of a table's rows names the results that may have them", done.text)
     left = stored_rows(world, column) & rows
     expect(not left, "an erasure of a table's rows leaves no version of them", f'{left}\n{done.text}')
-    period = *days_ago(world, 100), now_ms()
-    for topic in JOINING:
-        recompute(world, topic, period)
-        world.repeat_after_restore(partial(recompute, topic=topic, period=period))
 
 
 @act(weight=0.7, tenant=('Alder', 'Birch', 'Cedar'), kill=MISHAPS)
