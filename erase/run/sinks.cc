@@ -162,7 +162,7 @@ bool SinkStore::deletes_in_former(const std::string& topic) const {
 // A deleted topic takes the group's offsets along, so only the sink's earlier reports tell that it has a table.
 bool SinkStore::answers_for_former(const std::string& sink, const std::string& topic) const {
   if (reports_.contains(key_of({sink, topic, former_topic_partition}))) return true;
-  const auto earlier = reports_.find(key_of({sink, topic, 0}));
+  const auto earlier = reports_.find(key_of(SinkReport{sink, topic, 0}));
   return is_deleted(topic) && !has_left(sink, topic) && earlier != reports_.end() && is_of_database(earlier->second);
 }
 
