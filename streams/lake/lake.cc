@@ -22,6 +22,15 @@ Error waiting_for(const ops::MissingPeriod& period) {
   return {Code::io, "waiting for the lake: " + period.error().what};
 }
 
+// A lake has only the last correction of a result, and cannot tell its own site or device from that of its key.
+ops::QueryResults results_for(const Query& query, const std::string& topic) {
+  const auto is_place = [](const Field& field) { return field.name == "site" || field.name == "device"; };
+  const bool needs_log = std::ranges::any_of(query.sources, [&](const Source& source) {
+    return source.topic == topic && (source.sees_corrections || std::ranges::any_of(source.declared, is_place));
+  });
+  return needs_log ? ops::QueryResults::left_out : ops::QueryResults::included;
+}
+
 }  // namespace
 
 Lake::Lake(const rdkafka::KafkaSettings& kafka, const Query& query) : kafka_(kafka), query_(query) {}
@@ -38,18 +47,19 @@ Result<bool> Lake::keeps(const std::string& topic) {
   }
   TRY(cluster_->refresh(topic));
   const auto offers = TAKE(ops::read_offers(*cluster_));
-  answer = {!ops::offers_of(offers, topic).empty(), io::boottime_now() + answer_lifetime};
+  answer = {!ops::offers_of(offers, topic, results_for(query_, topic)).empty(), io::boottime_now() + answer_lifetime};
   return answer.is_kept;
 }
 
-// A table of results is announced too, but serves no reader. It differs from one that does not answer by missing
-// nothing, whatever the period.
+// A table that does not serve this query differs from one that does not answer by missing nothing, whatever the period.
 Result<std::shared_ptr<const ops::History>> Lake::open_history(const std::string& topic, Millis window, Prefer prefer) {
   TRY(cluster_->refresh(topic));
   const Millis from = goes_by_event_time(query_, topic) ? needed_from(query_, topic, window) : no_time;
+  const ops::QueryResults results = results_for(query_, topic);
   auto history = ops::History::open(*cluster_, topic, {.from_ms = std::max<Millis>(from, 1)},
-                                    prefer == Prefer::log ? ops::Prefer::log : ops::Prefer::lake);
-  if (history && !history->archive().has_table()) history = ops::History::open(*cluster_, topic, {}, ops::Prefer::log);
+                                    prefer == Prefer::log ? ops::Prefer::log : ops::Prefer::lake, results);
+  if (history && !history->archive().has_table())
+    history = ops::History::open(*cluster_, topic, {}, ops::Prefer::log, results);
   TRY(history);
   for (const ops::MissingPeriod& period : history->missing())
     if (period.is_temporary() || period.kind == ops::MissingPeriod::Kind::unchecked) return waiting_for(period);

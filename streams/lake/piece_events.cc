@@ -47,9 +47,12 @@ PieceReader::PieceReader(const Query& query, const std::string& topic, std::shar
     selections_.push_back({.from_ms = times.from, .to_ms = times.to, .clock = lake::Selection::Clock::arrival_time});
   const lake::Columns& columns = archive().columns();
   const lake::RecordMaker maker(columns);
+  // A result's key, window and retraction are in fields too.
+  const auto is_read = [&](const std::string& field) {
+    return field.empty() || archive().has_results() || reads_field(query, topic, field);
+  };
   for (const std::size_t column : maker.needed())
-    if (column < columns.size() && (columns[column].field.empty() || reads_field(query, topic, columns[column].field)))
-      columns_.push_back(column);
+    if (column < columns.size() && is_read(columns[column].field)) columns_.push_back(column);
 }
 
 bool PieceReader::may_need(const lake::DataFile& file) const {
@@ -76,7 +79,7 @@ Result<std::vector<lake::Piece>> PieceReader::pieces(const lake::DataFile& file)
 std::unique_ptr<PieceEvents> PieceReader::events_of(const lake::Rows& rows, std::size_t from, std::size_t to) const {
   auto made = std::make_unique<PieceEvents>();
   made->events.reserve(to - from);
-  lake::RecordMaker maker(archive().columns());
+  lake::RecordMaker maker(archive().columns(), archive().has_results());
   for (std::size_t row = from; row < to; ++row) {
     if (!may_need(rows, row)) continue;
     const lake::Event record = maker.make(rows, row);

@@ -154,6 +154,22 @@ def test_a_sink_reports_what_it_has_missed_and_the_lake_keeps_events_and_results
     )
 
 
+@pytest.mark.full
+def test_a_chained_query_reads_expired_results_from_the_lake():
+    passes(
+        step('read_meters', meters=('ams/flat-2', 'nyc/flat-2'), when='35d 00:30'),
+        step('read_meters', meters=('ams/flat-2', 'ams/flat-20'), when='3d 00:30'),
+        step('add_query', topic='monthly'),
+        step('remove_query', topic='monthly'),
+        step('read_meters', meters=('ams/flat-2',), when='35d 00:00'),
+        step('erase_meter', meter='nyc/flat-2', kill=None, command='erase'),
+        step('expire_results', topic='daily'),
+        step('add_query', topic='monthly'),
+        step('compare'),
+        step('read_meters', meters=('ams/flat-2',), when='36d 00:30'),
+    )
+
+
 def test_fixed_seeds():
     harness.scenario('tests.history.run', '--seeds', '1..2', '--jobs', 2, '--acts', 12, '--shrink', 0)
 
