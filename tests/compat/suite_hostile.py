@@ -1,11 +1,12 @@
 """Small requests that ask for much, and clients that behave badly, on a live broker: each is answered with an error
 or closed, its memory stays bounded, and others are served. Of cloud-broker only."""
-import contextlib, socket, struct, unittest, urllib.request
+import contextlib, os, select, socket, struct, unittest, urllib.request
 from tests.compat.batches import batch
 from tests.compat.cases import Case
 from tests.compat.raw import Closed, Connection, uvarint
 
 MEMORY_MAX = 1 << 30  # bytes that the broker may ever have held; each attack alone asked for many GiB before
+WORK_MAX = 60  # seconds of the broker's processor time
 
 
 def head(key, version, flexible=False): return struct.pack('>hhih', key, version, 7, -1) + (b'\0' if flexible else b'')
@@ -21,11 +22,24 @@ class Hostile(Case):
         # AddressSanitizer triples the peak, mostly because it keeps freed memory in quarantine.
         with open(f'/proc/{self.target.process.pid}/exe', 'rb') as f: program = f.read()
         allowance = 8 if b'__tsan_init' in program else 2 if b'__asan_init' in program else 1
-        with Connection(self.target.port) as other:
-            other.socket.settimeout(allowance * other.socket.gettimeout())
-            self.assertEqual(other.call('ApiVersions', 0)['error'], 0)
+        self.assert_serves_another(allowance * WORK_MAX)
         with open(f'/proc/{self.target.process.pid}/status') as f: status = f.read()
         self.assertLess(int(status.split('VmHWM:')[1].split()[0]) << 10, allowance * MEMORY_MAX)
+
+    def processor_time(self):
+        with open(f'/proc/{self.target.process.pid}/stat') as f: fields = f.read().rpartition(')')[2].split()
+        return (int(fields[11]) + int(fields[12])) / os.sysconf('SC_CLK_TCK')
+
+    def assert_serves_another(self, work_max=WORK_MAX):
+        """On a busy machine the queued requests take longer, so this waits for as long as the broker works on them."""
+        with Connection(self.target.port) as other:
+            request, first = other.send('ApiVersions', 0), self.processor_time()
+            last = first
+            while not select.select([other.socket], [], [], 60)[0]:
+                before, last = last, self.processor_time()
+                self.assertGreater(last - before, 1, 'the broker neither answers nor works')
+                self.assertLess(last - first, work_max, 'the broker works without end')
+            self.assertEqual(other.receive('ApiVersions', 0, request)['error'], 0)
 
     def topic(self, partitions=20):
         name = self.unique('hostile')
@@ -77,7 +91,7 @@ class Hostile(Case):
             try:
                 for _ in range(80): c.send_frame(ask)
             except OSError: pass
-        with Connection(self.target.port) as other: self.assertEqual(other.call('ApiVersions', 0)['error'], 0)
+        self.assert_serves_another()
         for c in many: c.close()
 
     def test_frames_that_do_not_end(self):
