@@ -24,6 +24,12 @@ constexpr Duration sweep_time_max = seconds(3), progress_period = seconds(30), l
 // Readers know an undone import by its producer, unless its events were copied to another topic or cluster.
 bool needs_sweep(const lake::Request& request) { return request.version != lake::undo_version || request.repeated; }
 
+// For ids that are asked in order, which spares a search for each. It moves `next` on.
+bool reaches_id(auto& next, auto end, const std::string& id) {
+  while (next != end && *next < id) ++next;
+  return next != end && *next == id;
+}
+
 }  // namespace
 
 Status Sweeper::read_requests() {
@@ -101,12 +107,11 @@ Status Sweeper::sweep_lake(const std::string& topic, Finder& finder, Progress& p
 Status Sweeper::take_requests(const Topic& topic, Search& search) {
   std::uint64_t hash = fnv1a(as_text(topic.id));
   std::vector<lake::Request> fresh;
-  auto known = search.ids.begin();  // Both are sorted, which spares a search for each request.
+  auto known = search.ids.begin();
   for (const auto& [id, request] : requests_) {
     if (!needs_sweep(request) || !may_name_records_of(topic.name, request)) continue;
     hash = fnv1a(id, hash);
-    while (known != search.ids.end() && *known < id) ++known;
-    if (known == search.ids.end() || *known != id) fresh.push_back(request);
+    if (!reaches_id(known, search.ids.end(), id)) fresh.push_back(request);
   }
   if (!fresh.empty()) {
     const auto erasures = TAKE(with_reach_in_log(cluster_, topic.name, fresh));

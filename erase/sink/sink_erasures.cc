@@ -94,6 +94,14 @@ void add_outcomes(const auto& in_table, std::span<ops::ObeyedRequest> obeyed) {
   for (std::size_t i = 0; i < obeyed.size(); ++i) add_outcome(in_table[i], obeyed[i]);
 }
 
+Status write_to_workers_topic(ops::Cluster& cluster, const std::map<std::string, std::string>& values) {
+  if (values.empty()) return Ok{};
+  TRY(ops::ensure_workers_topic(cluster));
+  ops::TableWriter writer(cluster, ops::workers_topic);
+  for (const auto& [key, value] : values) writer.put(key, value);
+  return writer.flush();
+}
+
 }  // namespace
 
 void SinkErasures::restart() {
@@ -329,11 +337,7 @@ Status SinkErasures::publish(const Task& task) {
   const ops::SinkDatabase database{sink_.name, task.reports.front().topic, ops::url_without_secrets(sink_.url)};
   if (sink_.store != nullptr && !task.reports.front().is_of_former_topic() && !published_.contains(key_of(database)))
     changed[key_of(database)] = encode(database);
-  if (changed.empty()) return Ok{};
-  TRY(ops::ensure_workers_topic(cluster_));
-  ops::TableWriter writer(cluster_, ops::workers_topic);
-  for (const auto& [key, value] : changed) writer.put(key, value);
-  TRY(writer.flush());
+  TRY(write_to_workers_topic(cluster_, changed));
   for (auto& [key, value] : changed) published_[key] = std::move(value);
   return Ok{};
 }

@@ -25,6 +25,10 @@ bool has_first_window(const Query& query, const Checkpoint& checkpoint) {
   return query.start != no_time || checkpoint.open != no_time;
 }
 
+bool has_missed_windows(const Query& query, const Checkpoint& checkpoint, std::int64_t log_start, bool begins_there) {
+  return checkpoint.offset < log_start || (begins_there && has_first_window(query, checkpoint));
+}
+
 }  // namespace
 
 // The topics whose log begins too late for a checkpoint; with `all`, each one that has lost any records.
@@ -65,8 +69,7 @@ LakeStart::Need LakeStart::need_of(const Checkpoints& checkpoints, const Positio
       need = std::max(need, need_after_move(place.topic, checkpoint, begins_there));
       continue;
     }
-    if (checkpoint.offset < start || (begins_there && has_first_window(query_, checkpoint)))
-      return Need::closed_windows;
+    if (has_missed_windows(query_, checkpoint, start, begins_there)) return Need::closed_windows;
     if (margin_before(query_, place.topic) + query_.silence > day_ms) need = std::max(need, Need::margins);
     if (checkpoint.from < start) need = std::max(need, Need::open_windows);
     if (begins_there) need = std::max(need, Need::first_window);

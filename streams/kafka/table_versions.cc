@@ -3,6 +3,7 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <ranges>
 
 #include "common/io/loop.h"
 #include "common/json/builder.h"
@@ -98,8 +99,8 @@ Status TableVersions::read_stored(KafkaReader& reader, const UndoneList& undone,
   TRY(scan.finish(take, stop));
   // While a table has a migrated record, its others come from a start that was killed as it wrote them again.
   std::set<std::string, std::less<>> migrated;
-  for (const auto& [key, stored] : newest)
-    if (stored.origin == Origin::migrated) migrated.emplace(table_prefix_of(key));
+  const auto is_migrated = [](const auto& entry) { return entry.second.origin == Origin::migrated; };
+  for (const auto& [key, stored] : newest | std::views::filter(is_migrated)) migrated.emplace(table_prefix_of(key));
   for (; !newest.empty(); newest.erase(newest.begin())) {
     const auto& [key, stored] = *newest.begin();
     const bool is_taken_over = stored.origin == Origin::earlier && migrated.contains(table_prefix_of(key));
